@@ -29,6 +29,9 @@
 #define HISTORY_TEXT       (8u << 20)
 // An operation besides those of enum wire_op: a node told the client what happened to its claim.
 #define HISTORY_OP_EVENT 1000u
+// Another one: a transaction, or a key that was read, as the program saw it. It has the lists of a
+// TXN, and no index. A put has its TTL in the place of the addend.
+#define HISTORY_OP_CALL 1001u
 
 struct history_text { // bytes in the history's `text`
     uint32_t at, length;

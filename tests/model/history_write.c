@@ -6,11 +6,13 @@
 #include "operations.h"
 
 const char *history_op_name(uint16_t op) {
+    if (op == HISTORY_OP_CALL) return "call";
     return op == 0 ? "noop" : op == HISTORY_OP_EVENT ? "event" : wire_operation_name(op);
 }
 
 bool history_op_by_name(const char *name, uint16_t *op) {
     *op = strcmp(name, "event") == 0 ? HISTORY_OP_EVENT : 0;
+    if (strcmp(name, "call") == 0) *op = HISTORY_OP_CALL;
     return *op != 0 || strcmp(name, "noop") == 0 || wire_operation_by_name(name, op);
 }
 

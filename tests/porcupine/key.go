@@ -182,7 +182,7 @@ func transact(k key, in input, name string) (key, bool) {
 			continue // of the other branch
 		}
 		var told *part
-		if in.certain && result < len(r.Parts) {
+		if in.certain && result < len(r.Parts) && r.Parts[result].what != statusUnknown {
 			told = &r.Parts[result]
 		}
 		result++

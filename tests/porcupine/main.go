@@ -31,6 +31,7 @@ const (
 	statusQueued     = 1
 	statusNotHolder  = 6
 	statusWouldBlock = 7
+	statusUnknown    = 16
 	statusNoSession  = 17
 	statusStale      = 18
 	statusConflict   = 20
@@ -172,7 +173,21 @@ func load(path string) (records []record, refused bool, err error) {
 			records = append(records, r)
 		}
 	}
-	return records, refused, lines.Err()
+	return preferCalls(records), refused, lines.Err()
+}
+
+// A call is a transaction as its program saw it, whichever requests have carried it.
+func preferCalls(records []record) []record {
+	if !slices.ContainsFunc(records, func(r record) bool { return r.Op == "call" }) {
+		return records
+	}
+	records = slices.DeleteFunc(records, func(r record) bool { return r.Op == "txn" })
+	for i := range records {
+		if records[i].Op == "call" {
+			records[i].Op = "txn"
+		}
+	}
+	return records
 }
 
 type lease struct{ end, delay int64 }
@@ -264,6 +279,15 @@ func waitedForWithOthers(at place, records []record) bool {
 	})
 }
 
+// The model of a key has no clock. The simulator checks keys with a TTL by the order of its log.
+func hasTTL(at place, records []record) bool {
+	return at.space == "key" && slices.ContainsFunc(records, func(r record) bool {
+		return r.Op == "txn" && slices.ContainsFunc(r.List, func(action part) bool {
+			return action.what == opPut && action.name == at.name && action.b != 0
+		})
+	})
+}
+
 // After searchSteps, the model refuses every operation, so that the search ends.
 func search(model porcupine.NondeterministicModel, operations []porcupine.Operation) porcupine.CheckResult {
 	step, steps := model.Step, 0
@@ -300,7 +324,7 @@ func checkHistory(records []record) (porcupine.CheckResult, string) {
 	known := leases(records)
 	result, where := porcupine.Ok, ""
 	for at := range names {
-		if waitedForWithOthers(at, records) {
+		if waitedForWithOthers(at, records) || hasTTL(at, records) {
 			continue
 		}
 		operations, answered := gather(at, records, known)

@@ -79,6 +79,7 @@ static void gather_answer(struct keys *k, const struct history_operation *o) {
         add_listed(k, o);
         return;
     case WIRE_OP_TXN:
+    case HISTORY_OP_CALL:
         add_results(k, o);
         return;
     case WIRE_OP_PUT:
@@ -113,9 +114,11 @@ static void gather(struct keys *k, const struct history_operation *o) {
     const struct history_request *asked = &o->asked;
     if (asked->op == WIRE_OP_DELETE || (asked->op == WIRE_OP_PUT && asked->lease != 0))
         may_take(k, asked->name, o->invoked_ns);
-    for (uint32_t i = 0; asked->op == WIRE_OP_TXN && i < asked->list.count; i++) {
+    bool has_steps = asked->op == WIRE_OP_TXN || asked->op == HISTORY_OP_CALL;
+    for (uint32_t i = 0; has_steps && i < asked->list.count; i++) {
         const struct history_part *part = &k->h->parts[asked->list.first + i];
-        if (part->what == WIRE_OP_DELETE || (part->what == WIRE_OP_PUT && part->a != 0))
+        bool expires = part->what == WIRE_OP_PUT && (part->a != 0 || part->b != 0);
+        if (part->what == WIRE_OP_DELETE || expires)
             may_take(k, part->name, o->invoked_ns);
     }
     if (o->returned_ns == 0) return;

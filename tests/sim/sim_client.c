@@ -21,6 +21,10 @@ uint64_t client_clock(struct client *client) {
     return sim_clock(client->sim, &client->machine);
 }
 
+struct key_task *client_key_task(const struct client *client, size_t number) {
+    return (void *)(client->key_tasks + number * engine_task_bytes());
+}
+
 // Does this client's belief count? Not if its clock, or a node's clock, has broken the limits that
 // leases rely on (docs/reference/semantics.md). Until the leases of that time have certainly ended,
 // only tokens count.
@@ -129,7 +133,7 @@ static void begin_incarnation(struct client *client) {
     sim_net_forget(sim->net, client->endpoint);
     if (sim_strikes(sim, SIM_NARROW)) sim_net_narrow(sim->net, client->endpoint);
     recorder_begin(&sim->recorder, (uint8_t)client->number);
-    client->commits.writing = client->commits.reading = false;
+    client->commits.writing = false;
     struct engine_options options = {
         .seed = sim_draw(sim, UINT32_MAX),
         .nonce = sim_draw(sim, UINT64_MAX - 1) + 1,
@@ -141,6 +145,8 @@ static void begin_incarnation(struct client *client) {
         .taken = task_on_taken,
         .tell_user = task_on_notice,
         .context = client,
+        .allocate = heap_allocate,
+        .release = heap_release,
     };
     if (options.seed % 3 == 0) { // with so small a window, a few changes need several sessions
         options.window = 1 + (uint32_t)(options.seed % 2);
@@ -417,6 +423,7 @@ struct sim_workload *sim_workload_create(struct sim *sim) {
         client->sim = sim;
         client->workload = workload;
         client->number = i + 1;
+        client->key_tasks = malloc(CLIENT_KEY_TASKS * engine_task_bytes());
         client->deaf = sim->faults.rate[SIM_KEEP] != 0 && sim_strikes(sim, SIM_DEAF);
         if (sim_strikes(sim, SIM_PROGRAMS)) client->program = program_create(sim);
         if (sim_strikes(sim, SIM_DRIFT))
@@ -432,7 +439,9 @@ void sim_workload_destroy(struct sim_workload *workload) {
     for (uint32_t i = 0; i < workload->client_count; i++) {
         free(workload->clients[i].engine);
         free(workload->clients[i].program);
+        free(workload->clients[i].key_tasks);
     }
+    heap_release_all();
     sim_fenced_observe(NULL);
     free(workload);
 }

@@ -9,6 +9,7 @@
 #include "sim_internal.h"
 
 #define CLIENT_OPERATIONS  16u
+#define CLIENT_KEY_TASKS   (CLIENT_OPERATIONS + 1u)
 #define CLIENT_LOCKS       8u
 #define CLIENT_CALLS       128u // of one task; more than can be open
 #define CLIENT_TASKS       3u
@@ -91,22 +92,26 @@ struct watch {
     bool open;
 };
 
+typedef void (*key_task_fn)(struct client *client, const struct conclave_result *result);
+
 struct key_call {
-    struct client *client; // NULL: the slot is free
-    engine_done_fn done;
+    struct client *client;      // NULL: the slot is free
+    engine_done_fn done;        // of a single request
+    key_task_fn task_done;      // of a get, list or transaction
     uint64_t order;             // rises with each call
     uint64_t session, sequence; // once it is abandoned
+    uint64_t begun_ns;
+    uint32_t record;                 // of a transaction: its number in the history; 0: none
+    uint32_t conditions, actions[2]; // of a transaction; by result.succeeded
+    bool changes, is_single, reads_values;
 };
 
 enum fate { FATE_READ = 1, FATE_REFUSED = 2 };
 
 struct commits {
-    bool writing, reading;
+    bool writing;
     uint16_t count;                // also the number of the newest one
     uint8_t fates[CLIENT_COMMITS]; // bits of enum fate
-    struct conclave_step steps[3];
-    uint32_t read_length;
-    uint8_t written[CLIENT_LARGE_BYTES], read[CLIENT_LARGE_BYTES];
 };
 
 struct client {
@@ -117,6 +122,7 @@ struct client {
     struct port *port;
     struct engine *engine; // NULL while the client is down
     size_t engine_bytes;
+    char *key_tasks;            // memory for CLIENT_KEY_TASKS gets, lists and transactions
     struct program *program;    // NULL: it has tasks
     struct sim_machine machine; // only its clock is used
     uint64_t next_ns;           // when the client acts again
@@ -169,6 +175,7 @@ struct sim_workload {
 };
 
 uint64_t client_clock(struct client *client);
+struct key_task *client_key_task(const struct client *client, size_t number);
 void client_send(struct client *client, const struct engine_datagram *datagram);
 void client_end_incarnation(struct client *client, uint64_t down_ns); // at most for this time
 void client_take_lease(struct lease *lease, uint64_t id);             // 0: a new one
@@ -206,7 +213,25 @@ void task_on_notice(void *client, const struct engine_user *user, uint64_t hold,
 // Like engine_start(), with the client as the context. A hasty client gives up an older call.
 void abandoned_start_call(struct client *client, const struct engine_call *call,
                           engine_done_fn done);
+// The same for tasks. False: `done` will not be called.
+bool abandoned_get(struct client *client, const struct engine_get_options *options,
+                   key_task_fn done);
+bool abandoned_list(struct client *client, const struct conclave_list_options *options,
+                    key_task_fn done);
+bool abandoned_transact(struct client *client, const struct engine_transaction *transaction,
+                        key_task_fn done);
 void abandoned_check_frame(const struct client *client, const void *frame); // that it sends
+
+// sim_told.c
+void told_begin(struct key_call *call, const struct engine_transaction *transaction);
+void told_end(const struct key_call *call, const struct conclave_result *result);
+void told_entries(const struct key_call *call, const struct conclave_result *result); // of a read
+
+// sim_heap.c
+void *heap_allocate(size_t bytes);
+void heap_release(void *memory);
+void heap_share(bool with_child); // meanwhile nothing is freed
+void heap_release_all(void);
 
 // sim_kept.c
 void kept_draw_flags(struct task *task, struct engine_acquire_options *want,

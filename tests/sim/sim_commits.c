@@ -1,4 +1,4 @@
-// What a client does with commits and large values. It has one commit and one read open at most.
+// What a client does with large values. It has one write of them open at most.
 // Their requests are checked against the model. This file checks what the engine makes of them: a
 // value that is read is exactly one that was written, and never one whose commit was reported as
 // not executed.
@@ -30,15 +30,48 @@ static void oracle(struct client *writer, uint16_t commit) {
 
 // ---------------------------------------------------------------- writing
 
-static void on_committed(void *context, const struct engine_result *result) {
-    struct client *client = context;
+static void on_committed(struct client *client, const struct conclave_result *result) {
     struct commits *commits = &client->commits;
     commits->writing = false;
-    if (result->status == WIRE_OK || result->status == WIRE_UNKNOWN ||
-        result->status == ENGINE_CLOSED)
-        return;
+    if (result->status == CONCLAVE_UNKNOWN || result->status == CONCLAVE_CLOSED) return;
+    if (result->status == CONCLAVE_OK && result->step == CONCLAVE_NO_STEP) return;
     commits->fates[commits->count] |= FATE_REFUSED;
     oracle(client, commits->count);
+}
+
+static void check_value(struct client *client, const uint8_t *value, uint32_t length) {
+    struct stamp stamp;
+    memcpy(&stamp, value, sizeof stamp);
+    for (uint32_t at = sizeof stamp; at < length; at++) {
+        if (value[at] != byte_of(stamp, at))
+            sim_broken(client->sim, "client %u reads a large value that is wrong at byte %u",
+                       client->number, at);
+    }
+    struct client *writer = &client->workload->clients[stamp.client - 1];
+    writer->commits.fates[stamp.commit] |= FATE_READ;
+    oracle(writer, stamp.commit);
+}
+
+static void on_transacted(struct client *client, const struct conclave_result *result) {
+    for (uint32_t i = 0; i < result->listed; i++) {
+        const struct conclave_txn_result *action = &result->results[i];
+        if (action->value_length > 0) check_value(client, action->value, action->value_length);
+    }
+    on_committed(client, result);
+}
+
+// The second put often needs a part of its own. The cluster must keep the value of the get until
+// the client has read it.
+static struct conclave_step draw_further_action(struct client *client, const uint8_t *value) {
+    struct sim *sim = client->sim;
+    uint64_t dice = sim_draw(sim, 4);
+    if (dice == 0)
+        return (struct conclave_step){CONCLAVE_DO_DELETE_PREFIX, CONCLAVE_NAMED("key/mo")};
+    if (dice == 1)
+        return (struct conclave_step){CONCLAVE_DO_GET, .name = some_name(client),
+                                      .name_length = NAME_BYTES};
+    return (struct conclave_step){CONCLAVE_DO_PUT, CONCLAVE_NAMED("key/more"), .value = value,
+                                  .value_length = 900 + sim_draw(sim, 90), .ttl_ms = 60000};
 }
 
 static void write_large(struct client *client) {
@@ -47,72 +80,42 @@ static void write_large(struct client *client) {
     if (commits->writing || commits->count + 1u == CLIENT_COMMITS) return;
     const struct stamp stamp = {(uint16_t)client->number, ++commits->count};
     uint32_t length = 900 + (uint32_t)sim_draw(sim, CLIENT_LARGE_BYTES - 900);
-    for (uint32_t at = 0; at < length; at++) commits->written[at] = byte_of(stamp, at);
-    memcpy(commits->written, &stamp, sizeof stamp);
-    // The second put often needs a pack of its own.
-    commits->steps[0] = (struct conclave_step){
-        .kind = CONCLAVE_IF_VERSION, .name = some_name(client), .name_length = NAME_BYTES};
-    commits->steps[1] = (struct conclave_step){.kind = CONCLAVE_DO_PUT,
-                                               .name = some_name(client),
-                                               .name_length = NAME_BYTES,
-                                               .value = commits->written,
-                                               .value_length = length,
-                                               .ttl_ms = sim_draw(sim, 2) * sim_draw(sim, 2000)};
-    commits->steps[2] = (struct conclave_step){.kind = CONCLAVE_DO_PUT,
-                                               .name = "key/more",
-                                               .name_length = NAME_BYTES,
-                                               .value = commits->written,
-                                               .value_length = 900 + sim_draw(sim, 90)};
-    uint32_t first = sim_draw(sim, 4) != 0, end = 2 + (sim_draw(sim, 3) == 0);
-    commits->writing = engine_commit(client->engine, client_clock(client), commits->steps + first,
-                                     end - first, on_committed, client) == WIRE_OK;
+    uint8_t value[CLIENT_LARGE_BYTES];
+    for (uint32_t at = 0; at < sizeof value; at++) value[at] = byte_of(stamp, at);
+    memcpy(value, &stamp, sizeof stamp);
+    struct conclave_step steps[3];
+    uint32_t count = 0;
+    if (sim_draw(sim, 4) == 0)
+        steps[count++] = (struct conclave_step){CONCLAVE_IF_VERSION, .name = some_name(client),
+                                                .name_length = NAME_BYTES};
+    struct conclave_step *put = &steps[count++];
+    *put = (struct conclave_step){CONCLAVE_DO_PUT, .name = some_name(client),
+                                  .name_length = NAME_BYTES, .value = value,
+                                  .value_length = length};
+    if (sim_draw(sim, 2) == 0) put->ttl_ms = sim_draw(sim, 2000);
+    if (sim_draw(sim, 2) == 0) steps[count++] = draw_further_action(client, value);
+    const struct engine_transaction transaction = {steps, count, .is_single = count == 1};
+    commits->writing = abandoned_transact(client, &transaction, on_transacted);
 }
 
 // ---------------------------------------------------------------- reading
 
-static void on_fetched(void *context, const struct engine_result *result) {
-    struct client *client = context;
-    struct commits *commits = &client->commits;
-    struct stamp stamp;
-    commits->reading = false;
-    if (result->status != WIRE_OK) return;
-    memcpy(&stamp, commits->read, sizeof stamp);
-    for (uint32_t at = sizeof stamp; at < commits->read_length; at++) {
-        if (commits->read[at] == byte_of(stamp, at)) continue;
-        sim_broken(client->sim, "client %u reads a large value that is wrong at byte %u",
-                   client->number, at);
-        return;
-    }
-    struct client *writer = &client->workload->clients[stamp.client - 1];
-    writer->commits.fates[stamp.commit] |= FATE_READ;
-    oracle(writer, stamp.commit);
-}
-
-static void on_scanned(void *context, const struct engine_result *result) {
-    struct client *client = context;
-    struct commits *commits = &client->commits;
-    const struct wire_key *key = result->value;
-    struct wire_large large;
-    commits->reading =
-        result->status == WIRE_OK && result->value_length > 0 && key->form & WIRE_FORM_LARGE;
-    if (!commits->reading) return;
-    const char *name = (const char *)(key + 1);
-    memcpy(&large, name + key->name_length, sizeof large);
-    commits->read_length = large.length;
-    commits->reading = engine_fetch(client->engine, client_clock(client), name, key->name_length,
-                                    large, commits->read, on_fetched, client) == WIRE_OK;
+static void on_read(struct client *client, const struct conclave_result *result) {
+    for (uint32_t i = 0; i < result->listed; i++)
+        check_value(client, result->entries[i].value, result->entries[i].value_length);
 }
 
 static void read_large(struct client *client) {
-    if (client->commits.reading) return;
-    const struct engine_call scan = {.op = WIRE_OP_SCAN,
-                                     .count = 1,
-                                     .name = some_name(client),
-                                     .name_length = NAME_BYTES,
-                                     .value = "key/bih",
-                                     .value_length = 7};
-    client->commits.reading =
-        engine_start(client->engine, client_clock(client), &scan, on_scanned, client) == WIRE_OK;
+    const char *name = some_name(client);
+    if (sim_draw(client->sim, 2) == 0) {
+        (void)abandoned_get(client, &(struct engine_get_options){name, NAME_BYTES}, on_read);
+        return;
+    }
+    struct conclave_list_options list = {CONCLAVE_NAMED("key/big")};
+    if (sim_draw(client->sim, 2) == 0)
+        list = (struct conclave_list_options){
+            .name = name, .name_length = NAME_BYTES, .end = "key/bih", .end_length = 7};
+    (void)abandoned_list(client, &list, on_read);
 }
 
 void commits_do(struct client *client) {

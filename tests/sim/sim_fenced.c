@@ -1,5 +1,5 @@
 // Each lock of the programs (sim_program.h) protects one key. Only its exclusive holders write it,
-// always fenced with their token. Each value names the hold that has written it. The history gets
+// fenced with their grant or token. Each value names the hold that has written it. The history gets
 // each write at the moment when the first node applies it, whether or not its client hears of that.
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,142 +19,106 @@ static const char *key_of(uint32_t lock) {
 // ---------------------------------------------------------------- writing
 
 enum form {
-    FORM_TXN, // with the guard of 0.6.0
-    FORM_COMMIT,
-    FORM_LARGE_COMMIT,
-    // These hold their fence themselves. Below FEATURE_EXCLUSIVE_GUARD they are refused.
-    FORM_EXCLUSIVE_TXN,
-    FORM_BRANCHES, // a commit with `else` and results
+    FORM_PUT,      // conclave_key_put()
+    FORM_TTL_PUT,  // the same, but too much for a TXN
+    FORM_LARGE,    // a transaction that uploads a value
+    FORM_BRANCHES, // a transaction with `else` and gets
     FORMS
 };
 
-struct message { // the value of a request
-    uint32_t length;
-    _Alignas(8) uint8_t bytes[256];
-};
-
-static void add(struct message *message, const void *head, size_t bytes, const char *name,
-                const char *value) {
-    const size_t lengths[] = {bytes, strlen(name), strlen(value)};
-    const void *parts[] = {head, name, value};
-    for (uint32_t i = 0; i < 3; i++) {
-        memcpy(&message->bytes[message->length], parts[i], lengths[i]);
-        message->length += (uint32_t)lengths[i];
-    }
-    message->length = PADDED(message->length);
-}
-
-static void build_txn(struct message *message, const struct errand *errand, bool exclusive) {
-    const char *lock = client_target(errand->fence.lock)->name;
-    const struct wire_txn head = {.compares = 1, .thens = 1};
-    const struct wire_compare guard = {exclusive ? WIRE_COMPARE_EXCLUSIVE : WIRE_COMPARE_LOCK,
-                                       .name_length = (uint8_t)strlen(lock),
-                                       .number = errand->fence.token};
-    const struct wire_action put = {WIRE_OP_PUT, .name_length = KEY_BYTES,
-                                    .value_length = (uint16_t)strlen(errand->stamp)};
-    add(message, &head, sizeof head, "", "");
-    add(message, &guard, sizeof guard, lock, "");
-    add(message, &put, sizeof put, key_of(errand->fence.lock), errand->stamp);
-}
-
-static void build_branches(struct message *message, const struct errand *errand, bool exclusive) {
-    const char *lock = client_target(errand->fence.lock)->name, *key = key_of(errand->fence.lock);
-    const struct wire_step guard = {exclusive ? WIRE_GUARD_EXCLUSIVE : WIRE_GUARD_LOCK,
-                                    .name_length = (uint8_t)strlen(lock),
-                                    .number = errand->fence.token};
-    const struct wire_step put = {WIRE_ACTION_PUT, .name_length = KEY_BYTES,
-                                  .value_length = (uint16_t)strlen(errand->stamp)};
-    const struct wire_step get = {WIRE_ACTION_GET, .name_length = KEY_BYTES};
-    const struct wire_step get_else = {WIRE_ACTION_GET, WIRE_STEP_ELSE, .name_length = KEY_BYTES};
-    add(message, &guard, sizeof guard, lock, "");
-    add(message, &put, sizeof put, key, errand->stamp);
-    add(message, &get, sizeof get, LARGE_KEY, "");
-    add(message, &get_else, sizeof get_else, key, "");
-}
-
-static void on_written(void *context, const struct engine_result *result) {
+static void on_written(void *context, struct conclave_result *result, uint16_t detail) {
     struct errand *errand = context;
     struct program *program = errand->program;
     if (program->is_child) return;
-    engine_fence_end(program->client->engine, errand->grant, result->status);
     sim_trace(program->client->sim, "client %u: write %s ends with %u", program->client->number,
               errand->stamp, result->status);
-    if (result->status == WIRE_UNKNOWN) program_count(program, SIM_HOLD_UNKNOWN_WRITE);
-    if (result->status == WIRE_OK && errand->form == FORM_LARGE_COMMIT)
-        program_count(program, SIM_HOLD_LARGE_WRITE);
-    if (result->status == WIRE_OK && errand->form == FORM_BRANCHES)
-        program_count(program, SIM_HOLD_BRANCHES);
+    bool has_written = result->status == CONCLAVE_OK && result->succeeded;
+    if (result->status == CONCLAVE_UNKNOWN) program_count(program, SIM_HOLD_UNKNOWN_WRITE);
+    if (has_written)
+        program_count(program, errand->fence.hold ? SIM_HOLD_GRANT_WRITE : SIM_HOLD_TOKEN_WRITE);
+    if (has_written && errand->form == FORM_LARGE) program_count(program, SIM_HOLD_LARGE_WRITE);
+    if (has_written && errand->form == FORM_BRANCHES) program_count(program, SIM_HOLD_BRANCHES);
     struct worker *worker = errand_end(errand);
     if (worker != NULL) worker_pause(worker);
 }
 
-static uint16_t start_commit(struct client *client, struct errand *errand) {
-    static const uint8_t large[2500];
-    const char *lock = client_target(errand->fence.lock)->name;
-    errand->steps[0] = (struct conclave_step){
-        CONCLAVE_IF_LOCK, .name = lock, .name_length = strlen(lock), .token = errand->fence.token};
-    errand->steps[1] = (struct conclave_step){CONCLAVE_DO_PUT, .name = key_of(errand->fence.lock),
-                                              .name_length = KEY_BYTES, .value = errand->stamp,
-                                              .value_length = strlen(errand->stamp)};
-    errand->steps[2] =
-        (struct conclave_step){CONCLAVE_DO_PUT, .name = LARGE_KEY, .name_length = KEY_BYTES,
-                               .value = large, .value_length = sizeof large};
-    return engine_commit(client->engine, client_clock(client), errand->steps,
-                         errand->form == FORM_LARGE_COMMIT ? 3 : 2, on_written, errand);
+static struct conclave_step named_step(uint8_t kind, const char *name) {
+    return (struct conclave_step){kind, .name = name, .name_length = strlen(name)};
 }
 
-// Some time out before the cluster can have executed them.
-static uint16_t start_request(struct client *client, struct errand *errand, bool exclusive) {
-    struct message message = {0};
-    bool branches = errand->form == FORM_BRANCHES;
-    (branches ? build_branches : build_txn)(&message, errand, exclusive);
-    struct engine_call call = {.op = branches ? WIRE_OP_COMMIT : WIRE_OP_TXN,
-                               .mode = branches ? WIRE_COMMIT_RESULTS : 0,
-                               .value = message.bytes,
-                               .value_length = (uint16_t)message.length};
-    if (sim_draw(client->sim, 4) == 0) call.timeout_ns = 1 + sim_draw(client->sim, 100 * SIM_US);
-    return engine_start(client->engine, client_clock(client), &call, on_written, errand);
+// Returns their number.
+static uint32_t list_actions(const struct errand *errand, struct conclave_step *actions) {
+    static const uint8_t large[2500];
+    const char *key = key_of(errand->fence.lock);
+    actions[0] = named_step(CONCLAVE_DO_PUT, key);
+    actions[0].value = errand->stamp;
+    actions[0].value_length = strlen(errand->stamp);
+    if (errand->form == FORM_TTL_PUT) actions[0].ttl_ms = 3600000; // longer than any run
+    if (errand->form == FORM_LARGE) {
+        actions[1] = named_step(CONCLAVE_DO_PUT, LARGE_KEY);
+        actions[1].value = large;
+        actions[1].value_length = sizeof large;
+        return 2;
+    }
+    if (errand->form != FORM_BRANCHES) return 1;
+    actions[1] = named_step(CONCLAVE_DO_GET, LARGE_KEY);
+    actions[2] = named_step(CONCLAVE_DO_GET, key);
+    actions[2].flags = CONCLAVE_STEP_ELSE;
+    return 3;
+}
+
+static uint16_t start_transaction(struct client *client, struct errand *errand) {
+    const struct conclave_grant grant = {.id = errand->fence.hold};
+    struct conclave_step steps[4] = {{CONCLAVE_IF_GRANT, .grant = &grant}};
+    if (grant.id == 0) {
+        steps[0] = named_step(CONCLAVE_IF_LOCK, client_target(errand->fence.lock)->name);
+        steps[0].token = errand->fence.token;
+    }
+    uint32_t actions = list_actions(errand, &steps[1]);
+    const struct engine_transaction transaction = {steps, 1 + actions, .is_single = actions == 1};
+    const struct engine_task task = {errand_task(errand), on_written, errand};
+    return engine_transact(client->engine, client_clock(client), &transaction, &task);
 }
 
 static bool start_write(struct worker *worker, struct fence fence, bool late) {
     struct client *client = worker->program->client;
     struct errand *errand = errand_begin(worker);
-    const char *lock = client_target(fence.lock)->name;
-    enum engine_standing standing = ENGINE_STANDING_OTHER;
     errand->fence = fence;
     errand->form = (uint8_t)sim_draw(client->sim, FORMS);
-    if (errand->form >= FORM_EXCLUSIVE_TXN)
-        standing = engine_fence_begin(client->engine, lock, (uint32_t)strlen(lock), fence.token,
-                                      &errand->grant);
-    if (standing == ENGINE_STANDING_RELEASED) errand->fence.token = ENGINE_TOKEN_VOID;
-    bool exclusive = standing == ENGINE_STANDING_EXCLUSIVE;
-    snprintf(errand->stamp, sizeof errand->stamp, "%u%s%s", fence.record, exclusive ? "" : "p",
-             late ? "l" : "");
+    snprintf(errand->stamp, sizeof errand->stamp, "%u%s", fence.record, late ? "l" : "");
     sim_trace(client->sim, "client %u writes %s in form %u", client->number, errand->stamp,
               errand->form);
-    uint16_t status = errand->form == FORM_COMMIT || errand->form == FORM_LARGE_COMMIT
-                          ? start_commit(client, errand)
-                          : start_request(client, errand, exclusive);
-    if (status != WIRE_OK) engine_fence_end(client->engine, errand->grant, status);
-    return errand_started(errand, status);
+    return errand_started(errand, start_transaction(client, errand));
 }
 
 void fenced_write(struct worker *worker) {
-    const struct fence fence = {worker->token, .lock = worker->lock, .record = worker->record};
+    struct fence fence = {worker->token, .lock = worker->lock, .record = worker->record};
+    if (sim_draw(worker_sim(worker), 4) != 0) fence.hold = worker->hold;
     if (start_write(worker, fence, false)) worker_await(worker, 100 * SIM_US, 3);
 }
 
-// The engine can refuse such a write only while it has the lock, and no later hold has the token.
+// The engine can refuse a token only while it has the lock, and no later hold has that token.
+static bool knows_end_of_token(const struct worker *worker, const struct fence *ended) {
+    const struct program *program = worker->program;
+    struct engine *engine = worker_engine(worker);
+    if (engine_counter(engine, ENGINE_COUNT_KEPT_EVICTED) != ended->evicted ||
+        engine_lease_remaining_ns(engine, worker_clock(worker), ended->lease) == 0)
+        return false;
+    for (uint32_t i = 0; i < program->worker_count; i++)
+        if (program->workers[i].stage == STAGE_HOLDING && program->workers[i].token == ended->token)
+            return false;
+    return true;
+}
+
 void fenced_write_late(struct worker *worker) {
     struct program *program = worker->program;
-    struct engine *engine = worker_engine(worker);
-    const struct fence ended = program->ended;
-    if (ended.token == 0 || engine_counter(engine, ENGINE_COUNT_KEPT_EVICTED) != ended.evicted ||
-        engine_lease_remaining_ns(engine, worker_clock(worker), ended.lease) == 0)
+    struct fence ended = program->ended;
+    if (ended.token == 0) return;
+    if (knows_end_of_token(worker, &ended)) {
+        if (sim_draw(worker_sim(worker), 2) == 0) ended.hold = 0;
+    } else if (ended.hold == 0) {
         return;
-    for (uint32_t i = 0; i < program->worker_count; i++)
-        if (program->workers[i].stage == STAGE_HOLDING && program->workers[i].token == ended.token)
-            return;
+    }
     program->ended.token = 0;
     if (start_write(worker, ended, true)) program_count(program, SIM_HOLD_LATE_WRITE);
     errand_leave(worker);
@@ -180,26 +144,23 @@ bool fenced_use_cache(struct worker *worker) {
 }
 
 // The lock may be kept exclusively. The conversion gives its next writer a new token.
-static void on_loaded(void *errand, const struct engine_result *result) {
+static void on_loaded(void *errand, struct conclave_result *result, uint16_t detail) {
     struct worker *worker = errand_end(errand);
-    struct wire_key key = {0};
     if (worker == NULL) return;
     worker_pause(worker);
-    if (result->status == WIRE_OK) memcpy(&key, result->value, sizeof key);
-    if ((result->status != WIRE_OK && result->status != WIRE_NOT_FOUND) ||
+    if ((result->status != CONCLAVE_OK && result->status != CONCLAVE_NOT_FOUND) ||
         !worker_convert_down(worker))
         return;
     worker->program->caches[worker->lock - SIM_TARGETS].token = worker->token;
-    worker->program->caches[worker->lock - SIM_TARGETS].revision = key.modified;
+    worker->program->caches[worker->lock - SIM_TARGETS].revision = result->revision;
 }
 
 void fenced_load(struct worker *worker) {
-    const struct engine_call get = {WIRE_OP_GET, WIRE_SPACE_KEY, KEY_BYTES,
-                                    .name = key_of(worker->lock)};
+    const struct engine_get_options get = {key_of(worker->lock), KEY_BYTES};
     if (sim_draw(worker_sim(worker), 3) == 0) return; // it reads something else
     struct errand *errand = errand_begin(worker);
-    if (errand_started(errand, engine_start(worker_engine(worker), worker_clock(worker), &get,
-                                            on_loaded, errand)))
+    const struct engine_task task = {errand_task(errand), on_loaded, errand};
+    if (errand_started(errand, engine_get(worker_engine(worker), worker_clock(worker), &get, &task)))
         worker->next_ns = UINT64_MAX;
 }
 
@@ -234,10 +195,9 @@ static void look_at_key(const struct machine *machine, uint32_t number) {
     sim_trace(sim, "write %s takes effect", stamp);
     struct history_effect *effect = history_add_effect(sim->recorder.history);
     if (effect == NULL) return;
-    *effect =
-        (struct history_effect){sim->now_ns, key->modified, (uint32_t)strtoul(stamp, NULL, 10),
-                                strchr(stamp, 'p') != NULL, strchr(stamp, 'l') != NULL};
-    sim->stats.holds[effect->plain ? SIM_HOLD_PLAIN_GUARD : SIM_HOLD_EXCLUSIVE_GUARD]++;
+    *effect = (struct history_effect){sim->now_ns, key->modified,
+                                      (uint32_t)strtoul(stamp, NULL, 10),
+                                      .late = strchr(stamp, 'l') != NULL};
 }
 
 void sim_fenced_applied(const struct machine *machine, uint64_t index,

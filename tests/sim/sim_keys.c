@@ -8,6 +8,7 @@
 
 #define DECISIONS 12u
 #define TXN_NAMES 3u
+#define TXN_STEPS (CONCLAVE_STEPS_MAX + 64u)
 
 // The last one is long, so it does not fit into one record.
 static uint32_t name_key(uint32_t number, char name[WIRE_NAME_MAX + 1]) {
@@ -29,6 +30,10 @@ static uint32_t write_value(struct client *client, char value[WIRE_VALUE_MAX]) {
 
 static void on_answer(void *context, const struct engine_result *result) {
     struct client *client = context;
+    if (result->index > client->index) client->index = result->index;
+}
+
+static void on_result(struct client *client, const struct conclave_result *result) {
     if (result->index > client->index) client->index = result->index;
 }
 
@@ -78,35 +83,32 @@ static void add_to_key(struct client *client) {
 }
 
 static void get_key(struct client *client) {
+    static const uint32_t flags[] = {0, 0, CONCLAVE_READ_DEADLINE, CONCLAVE_READ_NO_VALUES};
     char name[WIRE_NAME_MAX + 1];
-    struct engine_call call = {.op = WIRE_OP_GET, .mode = WIRE_SPACE_KEY, .name = name};
-    call.name_length = (uint8_t)name_key((uint32_t)sim_draw(client->sim, CLIENT_KEYS), name);
-    abandoned_start_call(client, &call, on_answer);
+    struct engine_get_options get = {.name = name, .flags = flags[sim_draw(client->sim, 4)]};
+    get.name_length = name_key((uint32_t)sim_draw(client->sim, CLIENT_KEYS), name);
+    (void)abandoned_get(client, &get, on_result);
 }
 
-static void range(struct client *client) {
+static void list_keys(struct client *client) {
     static const char *const prefixes[] = {"", "key/", "job/", "k"};
     struct sim *sim = client->sim;
-    const char *prefix = prefixes[sim_draw(sim, 4)];
-    struct engine_call call = {.op = WIRE_OP_RANGE,
-                               .mode = sim_draw(sim, 3) == 0,
-                               .count = (uint16_t)sim_draw(sim, 4),
-                               .name = prefix,
-                               .name_length = (uint8_t)strlen(prefix)};
-    if (sim_draw(sim, 3) == 0) call.value = "key/2", call.value_length = 5;
-    abandoned_start_call(client, &call, on_answer);
+    struct conclave_list_options list = {.name = prefixes[sim_draw(sim, 4)]};
+    list.name_length = strlen(list.name);
+    list.flags = sim_draw(sim, 3) == 0 ? CONCLAVE_READ_NO_VALUES : 0;
+    list.max = (uint32_t)sim_draw(sim, 4);
+    if (sim_draw(sim, 3) == 0) list.after = "key/2", list.after_length = 5;
+    if (sim_draw(sim, 4) == 0) list.end = "key/c", list.end_length = 5;
+    (void)abandoned_list(client, &list, on_result);
 }
 
 // A work queue: the client that deletes the first item gets it.
-static void on_jobs(void *context, const struct engine_result *result) {
-    struct client *client = context;
-    on_answer(client, result);
-    struct wire_key key;
-    if (result->status != WIRE_OK || result->value_length < sizeof key) return;
-    memcpy(&key, result->value, sizeof key);
+static void on_jobs(struct client *client, const struct conclave_result *page) {
+    on_result(client, page);
+    if (page->listed == 0) return;
     struct engine_call call = {.op = WIRE_OP_DELETE,
-                               .name = (const char *)result->value + sizeof key,
-                               .name_length = key.name_length};
+                               .name = page->entries->name,
+                               .name_length = (uint8_t)page->entries->name_length};
     abandoned_start_call(client, &call, on_answer);
 }
 
@@ -121,9 +123,8 @@ static void work(struct client *client) {
         abandoned_start_call(client, &call, on_answer);
         return;
     }
-    call.op = WIRE_OP_RANGE;
-    call.count = 1;
-    abandoned_start_call(client, &call, on_jobs);
+    const struct conclave_list_options first = {CONCLAVE_NAMED("job/"), .max = 1};
+    (void)abandoned_list(client, &first, on_jobs);
 }
 
 void keys_do(struct client *client) {
@@ -147,7 +148,7 @@ void keys_do(struct client *client) {
         add_to_key(client);
         return;
     case 8:
-        range(client);
+        list_keys(client);
         return;
     case 9:
     case 10:
@@ -176,99 +177,124 @@ void keys_decide(struct client *client) {
 
 // ---------------------------------------------------------------- transactions
 
-struct txn { // the parts follow each other, as on the network
-    struct wire_txn head;
-    uint32_t length;
-    uint8_t bytes[WIRE_VALUE_MAX];
+struct txn {
+    uint32_t count;
+    struct conclave_step steps[TXN_STEPS];
+    uint32_t value_count;
+    char values[2 * TXN_NAMES][32];
+    struct conclave_grant grant;
 };
 
-static bool add_part(struct txn *txn, const void *part, uint32_t length, const char *name,
-                     uint32_t name_length, const char *value, uint32_t value_length) {
-    uint32_t bytes = (length + name_length + value_length + 7u) & ~7u;
-    uint8_t *at = &txn->bytes[txn->length];
-    if (txn->length + bytes > sizeof txn->bytes) return false;
-    memset(at, 0, bytes);
-    memcpy(at, part, length);
-    memcpy(at + length, name, name_length);
-    if (value_length > 0) memcpy(at + length + name_length, value, value_length);
-    txn->length += bytes;
-    return true;
+static const char *const short_names[CLIENT_KEYS - 1] = {"key/0", "key/1", "key/2", "key/3",
+                                                         "key/4"};
+
+static struct conclave_step *add_step(struct txn *txn, uint8_t kind, const char *name) {
+    struct conclave_step *step = &txn->steps[txn->count++];
+    *step = (struct conclave_step){kind, .name = name, .name_length = strlen(name)};
+    return step;
 }
 
 static void compare_key(struct client *client, struct txn *txn) {
+    static const uint8_t kinds[] = {CONCLAVE_IF_VERSION, CONCLAVE_IF_MODIFIED, CONCLAVE_IF_VALUE};
     struct sim *sim = client->sim;
-    char name[WIRE_NAME_MAX + 1];
     uint32_t number = (uint32_t)sim_draw(sim, CLIENT_KEYS - 1);
-    uint32_t length = name_key(number, name);
-    struct wire_compare compare = {.what = (uint8_t)sim_draw(sim, 2),
-                                   .relation = (uint8_t)sim_draw(sim, WIRE_RELATIONS),
-                                   .name_length = (uint8_t)length,
-                                   .number = client->versions[number]};
-    if (compare.what == WIRE_COMPARE_REVISION) compare.number = client->index;
-    txn->head.compares += add_part(txn, &compare, sizeof compare, name, length, NULL, 0);
+    struct conclave_step *step = add_step(txn, kinds[sim_draw(sim, 3)], short_names[number]);
+    step->relation = (uint8_t)sim_draw(sim, WIRE_RELATIONS);
+    if (step->kind == CONCLAVE_IF_VERSION) step->version = client->versions[number];
+    if (step->kind == CONCLAVE_IF_MODIFIED) step->revision = client->index;
+    if (step->kind == CONCLAVE_IF_VALUE) step->value = "3", step->value_length = 1;
 }
 
-// Protects a resource: only while this token holds the lock.
-static void compare_token(struct client *client, struct txn *txn) {
-    uint32_t target = (uint32_t)sim_draw(client->sim, SIM_TARGETS);
-    const struct task *task = client_holds(client, target);
-    bool election = client_target(target)->space == WIRE_SPACE_ELECTION;
-    char name[16];
-    uint32_t length = sim_workload_name(target, name);
-    struct wire_compare compare = {.what = election ? WIRE_COMPARE_LEADER : WIRE_COMPARE_LOCK,
-                                   .relation = (uint8_t)sim_draw(client->sim, 2),
-                                   .name_length = (uint8_t)length,
-                                   .number = task != NULL ? task->token
-                                                          : client->old[target % CLIENT_OLD].token};
-    if (compare.number == 0) return;
-    txn->head.compares += add_part(txn, &compare, sizeof compare, name, length, NULL, 0);
+// Protects a resource: only while this grant or token holds the lock.
+static void add_fence(struct client *client, struct txn *txn) {
+    struct sim *sim = client->sim;
+    const struct task *task = &client->tasks[sim_draw(sim, client->task_count)];
+    if (task->hold != 0 && sim_draw(sim, 2) == 0) { // it may have ended
+        txn->grant.id = task->hold;
+        add_step(txn, CONCLAVE_IF_GRANT, "")->grant = &txn->grant;
+        return;
+    }
+    uint32_t old = (uint32_t)sim_draw(sim, CLIENT_OLD);
+    bool holds = task->stage == STAGE_HOLDING;
+    const struct target *target = client_target(holds ? task->name : client->old[old].name);
+    uint64_t token = holds ? task->token : client->old[old].token;
+    uint8_t kind = target->space == WIRE_SPACE_ELECTION ? CONCLAVE_IF_LEADER : CONCLAVE_IF_LOCK;
+    if (token != 0) add_step(txn, kind, target->name)->token = token;
+}
+
+static struct conclave_step *add_put(struct client *client, struct txn *txn, const char *name) {
+    struct sim *sim = client->sim;
+    struct conclave_step *put = add_step(txn, CONCLAVE_DO_PUT, name);
+    char *value = txn->values[txn->value_count++];
+    put->value = value;
+    put->value_length = (size_t)snprintf(value, sizeof *txn->values, "%u.%lu", client->number,
+                                         (unsigned long)++client->writes);
+    if (sim_draw(sim, 6) == 0) put->how = (uint8_t)(1 + sim_draw(sim, 2));
+    if (sim_draw(sim, 5) == 0) put->lease = some_lease(client);
+    return put;
 }
 
 // Each action uses the next name, because a branch can change each name only once.
-static uint8_t add_actions(struct client *client, struct txn *txn) {
-    static const uint8_t ops[] = {WIRE_OP_PUT, WIRE_OP_PUT, WIRE_OP_ADD, WIRE_OP_GET,
-                                  WIRE_OP_DELETE};
+static void add_actions(struct client *client, struct txn *txn, uint8_t flags) {
+    static const char *const counters[TXN_NAMES] = {"count", "countb", "countc"};
     struct sim *sim = client->sim;
-    uint32_t first = (uint32_t)sim_draw(sim, CLIENT_KEYS),
-             count = (uint32_t)sim_draw(sim, TXN_NAMES + 1);
-    uint8_t added = 0;
+    uint32_t first = (uint32_t)sim_draw(sim, CLIENT_KEYS);
+    uint32_t count = (uint32_t)sim_draw(sim, TXN_NAMES + 1);
     for (uint32_t i = 0; i < count; i++) {
-        char name[WIRE_NAME_MAX + 1], value[32];
-        struct wire_action action = {.op = ops[sim_draw(sim, 5)]};
-        uint32_t length = name_key((first + i) % (CLIENT_KEYS - 1), name), bytes = 0;
-        if (action.op == WIRE_OP_PUT) {
-            bytes = (uint32_t)snprintf(value, sizeof value, "%u.%lu", client->number,
-                                       (unsigned long)++client->writes);
-            if (sim_draw(sim, 6) == 0) action.mode = (uint8_t)(1 + sim_draw(sim, 2));
-            if (sim_draw(sim, 5) == 0) action.lease = some_lease(client);
-        } else if (action.op == WIRE_OP_ADD) {
-            action.amount = 1 + sim_draw(sim, 9);
-            length = (uint32_t)snprintf(name, sizeof name, "count%s",
-                                        i == 0   ? ""
-                                        : i == 1 ? "b"
-                                                 : "c");
-        }
-        action.name_length = (uint8_t)length;
-        action.value_length = (uint16_t)bytes;
-        added += add_part(txn, &action, sizeof action, name, length, value, bytes);
+        const char *name = short_names[(first + i) % (CLIENT_KEYS - 1)];
+        uint64_t dice = sim_draw(sim, 5);
+        if (dice < 2)
+            (void)add_put(client, txn, name);
+        else if (dice == 2)
+            add_step(txn, CONCLAVE_DO_ADD, counters[i])->addend = 1 + (int64_t)sim_draw(sim, 9);
+        else
+            (void)add_step(txn, dice == 3 ? CONCLAVE_DO_GET : CONCLAVE_DO_DELETE, name);
+        txn->steps[txn->count - 1].flags = flags;
     }
-    return added;
+}
+
+// They all hold, and make the steps too long for one request, or for one upload.
+static void add_many_conditions(struct txn *txn, uint32_t count) {
+    while (count-- > 0) {
+        struct conclave_step *step = add_step(txn, CONCLAVE_IF_VERSION, "key/0");
+        step->relation = CONCLAVE_LESS;
+        step->version = INT64_MAX;
+    }
+}
+
+static void draw_transaction(struct client *client, struct txn *txn) {
+    struct sim *sim = client->sim;
+    uint64_t length = sim_draw(sim, 64);
+    for (uint64_t left = sim_draw(sim, 3); left > 0; left--)
+        (sim_draw(sim, 3) == 0 ? add_fence : compare_key)(client, txn);
+    if (length < 4) add_many_conditions(txn, length == 0 ? CONCLAVE_STEPS_MAX : 40);
+    add_actions(client, txn, 0);
+    for (uint32_t i = 0; length >= 60 && i < 20; i++) // the results don't fit into the answer
+        (void)add_step(txn, CONCLAVE_DO_GET, short_names[i % (CLIENT_KEYS - 1)]);
+    if (sim_draw(sim, 2) == 0) add_actions(client, txn, CONCLAVE_STEP_ELSE);
+}
+
+// As conclave_key_put() and conclave_key_delete() with a fence, and perhaps a version.
+static void draw_fenced_write(struct client *client, struct txn *txn) {
+    struct sim *sim = client->sim;
+    uint32_t number = (uint32_t)sim_draw(sim, CLIENT_KEYS - 1);
+    bool compares = client->versions[number] != 0 && sim_draw(sim, 3) == 0;
+    add_fence(client, txn);
+    if (compares)
+        add_step(txn, CONCLAVE_IF_VERSION, short_names[number])->version = client->versions[number];
+    if (sim_draw(sim, 4) == 0) {
+        (void)add_step(txn, CONCLAVE_DO_DELETE, short_names[number]);
+        return;
+    }
+    struct conclave_step *put = add_put(client, txn, short_names[number]);
+    if (compares) put->how = CONCLAVE_PUT_ANY;
 }
 
 void keys_transact(struct client *client) {
-    struct sim *sim = client->sim;
-    struct txn txn = {.length = sizeof txn.head};
-    uint32_t compares = (uint32_t)sim_draw(sim, 3);
-    for (uint32_t i = 0; i < compares; i++) {
-        if (sim_draw(sim, 3) == 0)
-            compare_token(client, &txn);
-        else
-            compare_key(client, &txn);
-    }
-    txn.head.thens = add_actions(client, &txn);
-    txn.head.elses = add_actions(client, &txn);
-    memcpy(txn.bytes, &txn.head, sizeof txn.head);
-    struct engine_call call = {
-        .op = WIRE_OP_TXN, .value = txn.bytes, .value_length = (uint16_t)txn.length};
-    abandoned_start_call(client, &call, on_answer);
+    static struct txn txn;
+    txn.count = txn.value_count = 0;
+    bool is_single = sim_draw(client->sim, 4) == 0;
+    (is_single ? draw_fenced_write : draw_transaction)(client, &txn);
+    const struct engine_transaction transaction = {txn.steps, txn.count, is_single};
+    if (txn.count > 0) (void)abandoned_transact(client, &transaction, on_result);
 }

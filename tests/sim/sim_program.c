@@ -107,6 +107,8 @@ static void fork_child(struct program *program) {
     // At a limit, it may have forgotten a lease. Both would give back its unused locks.
     if (engine_counter(client->engine, ENGINE_COUNT_LIMIT) != 0) return;
     void *parent = memcpy(malloc(client->engine_bytes), client->engine, client->engine_bytes);
+    size_t task_bytes = CLIENT_KEY_TASKS * engine_task_bytes();
+    void *tasks = memcpy(malloc(task_bytes), client->key_tasks, task_bytes);
     struct lease leases[CLIENT_LEASES];
     uint64_t lost_leases = sim->stats.lost_leases;
     memcpy(leases, client->leases, sizeof leases);
@@ -114,15 +116,19 @@ static void fork_child(struct program *program) {
     program_count(program, SIM_HOLD_FORK);
     EACH_WORKER(worker, program) worker->leaves_token = has_present_token(worker);
     program->is_child = true;
+    heap_share(true);
     engine_forked(client->engine, client_clock(client), sim_draw(sim, UINT32_MAX));
     clean_up_in_child(program, leases);
     check_child_is_silent(client);
+    heap_share(false);
     program->is_child = false;
     sim_trace(sim, "the child of client %u ends", client->number);
     sim->stats.lost_leases = lost_leases;
     memcpy(client->leases, leases, sizeof leases);
     memcpy(client->engine, parent, client->engine_bytes);
+    memcpy(client->key_tasks, tasks, task_bytes);
     free(parent);
+    free(tasks);
 }
 
 // ---------------------------------------------------------------- handing over

@@ -13,7 +13,7 @@
 #include "sim_client.h"
 
 #define PROGRAM_WORKERS 3u
-#define PROGRAM_ERRANDS (CLIENT_OPERATIONS + 1u)
+#define PROGRAM_ERRANDS CLIENT_KEY_TASKS
 #define SIM_US          1000ull
 
 enum style {
@@ -40,8 +40,6 @@ struct errand { // an open operation, and the context of its callback
     bool must_fail;               // the release of a grant that was no longer held
     uint8_t form;                 // of a write
     struct fence fence;           // of a write or a release. Token 0: it ends no exclusive hold
-    struct grant_reference grant; // of a write that holds its fence itself
-    struct conclave_step steps[3];
     char stamp[24];
 };
 
@@ -109,6 +107,7 @@ static inline void program_count(const struct program *program, enum sim_hold_co
 // sim_worker.c
 struct errand *errand_begin(struct worker *worker); // and the worker waits for it
 bool errand_started(struct errand *errand, uint16_t status);
+struct key_task *errand_task(const struct errand *errand); // its memory, if it reads or writes
 struct worker *errand_end(struct errand *errand); // that has waited; or NULL
 void errand_leave(struct worker *worker);         // it goes on without the result
 void worker_pause(struct worker *worker);
@@ -130,7 +129,7 @@ void worker_on_notice(void *client, const struct engine_user *user, uint64_t hol
 
 // sim_fenced.c
 void fenced_write(struct worker *worker);
-// With the token of program.ended, if rule 3 of check_holds.c covers that write.
+// With the grant or the token of program.ended, if rule 3 of check_holds.c covers that write.
 void fenced_write_late(struct worker *worker);
 bool fenced_is_written(const struct worker *worker); // a write of its hold is open
 bool fenced_use_cache(struct worker *worker);        // false: it has no value for this token

@@ -52,6 +52,10 @@ struct worker *errand_end(struct errand *errand) {
     return worker;
 }
 
+struct key_task *errand_task(const struct errand *errand) {
+    return client_key_task(errand->program->client, (size_t)(errand - errand->program->errands));
+}
+
 bool errand_started(struct errand *errand, uint16_t status) {
     if (status != WIRE_OK) (void)errand_end(errand);
     return status == WIRE_OK;
@@ -434,7 +438,7 @@ static void work(struct worker *worker) {
     struct sim *sim = worker_sim(worker);
     bool writes = worker->mode == WIRE_MODE_EXCLUSIVE, has_worked = worker->has_worked;
     if (worker->awaited != NULL && sim_draw(sim, 2) == 0)
-        engine_give_up_call(worker_engine(worker), worker->awaited);
+        engine_give_up_task(errand_task(worker->awaited));
     errand_leave(worker);
     worker_pause(worker);
     worker->has_worked = true;
