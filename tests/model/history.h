@@ -133,7 +133,6 @@ struct history_hold {
 struct history_effect { // a fenced write has changed the key of its lock. In the order of at_ns
     uint64_t at_ns, revision;
     uint32_t hold; // that has written; 0: it is not recorded
-    bool plain;    // its guard has also accepted a shared token
     bool late;     // it has begun after the release of its hold was confirmed
 };
 

@@ -133,7 +133,6 @@ static bool take_effect(struct history *history, const json_t *record) {
     e->hold = (uint32_t)read_number(record, "use");
     e->at_ns = read_number(record, "at");
     e->revision = read_number(record, "revision");
-    e->plain = read_number(record, "plain") != 0;
     e->late = read_number(record, "late") != 0;
     return e->hold <= history->hold_count;
 }

@@ -142,7 +142,6 @@ static void write_hold(const struct history *history, FILE *file, const struct h
 
 static void write_effect(FILE *file, const struct history_effect *e) {
     fprintf(file, "{\"kind\":\"effect\",\"use\":%u", e->hold);
-    write_number(file, "plain", e->plain);
     write_number(file, "late", e->late);
     fprintf(file, ",\"revision\":%" PRIu64 ",\"at\":%" PRIu64 "}\n", e->revision, e->at_ns);
 }

@@ -14,8 +14,6 @@
 //   - 1 and 4 do not apply after somebody has asked to release the lock by force, nor for a hold
 //     during which a clock has broken its limits. 2 and 3 rest on tokens, and apply even then.
 //   - A write that is open when its hold converts down may still take effect for that hold itself.
-//   - If that write has only the guard of 0.6.0, it may also do so under readers with later tokens,
-//     and their caches may be stale.
 //   - sim_fenced.c makes a write as in 3 only if the engine can know that its hold has ended.
 //   - Like all that needs the log, nothing is checked after a restore.
 // Adversaries are no exception.
@@ -41,7 +39,6 @@ struct holds {
     const struct history *h;
     struct verdict *verdict;
     struct lock *locks; // by name
-    bool *downgraded;   // by the number of a hold
 };
 
 static const struct history_hold *writer_of(const struct holds *u,
@@ -55,11 +52,9 @@ static bool is_trusted(const struct holds *u, const struct history_hold *hold) {
     return u->h->lost == 0 && !hold->doubted && (forced_ns == 0 || forced_ns > hold->from_ns);
 }
 
-static bool may_change_under(const struct holds *u, const struct history_effect *effect,
+static bool may_change_under(const struct history_effect *effect,
                              const struct history_hold *reader) {
-    if (reader->origin == effect->hold) return true;
-    return effect->plain && u->downgraded[effect->hold] && reader->mode == WIRE_MODE_SHARED &&
-           reader->token > writer_of(u, effect)->token;
+    return reader->origin == effect->hold;
 }
 
 static void add_earlier(struct earlier *earlier, const struct history_hold *hold) {
@@ -87,7 +82,7 @@ static bool is_alone(struct holds *u, const struct history_hold *hold) {
 static bool is_fresh(struct holds *u, const struct history_hold *hold) {
     const struct history_effect *newest = u->locks[hold->name].newest;
     if (!hold->has_cache || newest == NULL || newest->revision <= hold->cached ||
-        may_change_under(u, newest, hold))
+        may_change_under(newest, hold))
         return true;
     return verdict_refuse(u->verdict,
                           "client %u reads revision %lu from its cache under token %lu of %.*s, "
@@ -106,7 +101,7 @@ static bool is_in_time(struct holds *u, const struct history_effect *effect) {
     for (const struct history_hold *later = own + 1; later < end && later->from_ns < effect->at_ns;
          later++) {
         if (later->name != own->name || later->token < own->token ||
-            may_change_under(u, effect, later))
+            may_change_under(effect, later))
             continue;
         return verdict_refuse(u->verdict,
                               "a write of client %u with token %lu of %.*s takes effect at %lu us, "
@@ -138,9 +133,7 @@ static void check_in_time_order(struct holds *u) {
 
 void check_holds(const struct history *h, struct verdict *verdict) {
     if (h->hold_count == 0) return;
-    struct holds u = {h, verdict, calloc(h->name_count, sizeof *u.locks),
-                      calloc(h->hold_count + 1, sizeof *u.downgraded)};
-    for (uint32_t i = 0; i < h->hold_count; i++) u.downgraded[h->holds[i].origin] = true;
+    struct holds u = {h, verdict, calloc(h->name_count, sizeof *u.locks)};
     for (uint32_t i = h->operation_count; i-- > 0;) {
         const struct history_operation *o = &h->operations[i];
         if (o->asked.op == WIRE_OP_FORCE_RELEASE && o->asked.name != HISTORY_NO_NAME)
@@ -149,5 +142,4 @@ void check_holds(const struct history *h, struct verdict *verdict) {
     check_in_time_order(&u);
     verdict->checked += h->hold_count + h->effect_count;
     free(u.locks);
-    free(u.downgraded);
 }
