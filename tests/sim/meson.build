@@ -43,6 +43,15 @@ test_bft = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft_
 foreach name, tier : {'bft_nodes': 'ci', 'bft_clients': [], 'bft_disks': [], 'bft_raises': 'ci', 'bft_transfer': 'ci'}
   test(name, test_bft, env: unfilled, args: name, suite: ['unit', tier], timeout: 240, priority: 10)
 endforeach
+# The same program, with an engine whose files say when they run.
+engine_folder = meson.project_source_root() / 'client/engine'
+engine_files = run_command('find', engine_folder, '-name', '*.c', check: true).stdout().strip().split('\n')
+noting_engine = static_library('noting_engine', engine_files, include_directories: [inc_public, inc_wire, inc_engine],
+  c_args: ['-finstrument-functions', '-include', meson.current_source_dir() / 'note_run.h'], override_options: 'optimization=0')
+sim_noting = executable('sim_noting', objects: sim.extract_all_objects(recursive: false), link_args: sim_wraps,
+  link_whole: noting_engine, link_with: checkers, dependencies: [model_dep, node_dep, wire_dep, recovery_dep])
+test('sim_engine_files', find_program('engine_files'), env: unfilled, args: [sim_noting, files('not_run.txt')],
+  suite: ['sim', 'ci'], timeout: 240)
 test('checkers',
   executable('test_checkers', 'test_checkers.c', link_with: checkers, dependencies: [model_dep, cmocka]),
   args: meson.current_source_dir(), suite: 'sim')
