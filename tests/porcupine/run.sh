@@ -9,10 +9,9 @@ skip() {
     echo "SKIPPED: $1: the histories were NOT checked with Porcupine" >&2
     exit 77
 }
-command -v go > /dev/null || skip "Go is not installed"
-version=$(GOTOOLCHAIN=local go env GOVERSION) # otherwise it would fetch the Go that the root's go.mod names
-oldest=go$(awk '$1 == "go" { print $2 }' "$sources/porcupine/go.mod")
-printf '%s\n' "$oldest" "$version" | sort --check=quiet --version-sort || skip "$version is older than $oldest"
+# shellcheck source=scripts/lib.sh
+. "$sources/../scripts/lib.sh"
+reason=$(go_fits "$sources/porcupine/go.mod") || skip "$reason"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$sources/porcupine"
