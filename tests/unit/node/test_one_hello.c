@@ -55,6 +55,7 @@ static void an_outdated_answer_allows_no_first_start(void **state) {
     struct wire_head head = question->head;
     *question = whole;
     question->head = head;
+    question->nonce = ONE_ID;
     one_is_silent(2);
     one_wait(300);
     assert_false(votes());

@@ -125,7 +125,7 @@ static uint16_t status_of(uint16_t op) {
     one_forget();
     one_request(
         &(struct wire_request){.op = op, .sequence = 1, .token = op == WIRE_OP_SESSION_OPEN},
-        op == WIRE_OP_GET ? "key" : NULL);
+        op == WIRE_OP_HOLDERS ? "a" : NULL);
     one_wait(25);
     lead_for(10);
     return answer()->status;
@@ -148,7 +148,7 @@ static void nothing_is_served_until_the_level_has_risen(void **state) {
     one_run(3);
     assert_int_equal(answer()->status, WIRE_BUSY);
     one_forget();
-    one_request(&(struct wire_request){.op = WIRE_OP_GET, .sequence = 2}, "key");
+    one_request(&(struct wire_request){.op = WIRE_OP_HOLDERS, .sequence = 2}, "a");
     one_run(3);
     assert_int_equal(answer()->status, WIRE_BUSY);
 }
@@ -176,7 +176,7 @@ static void the_level_stays_while_a_member_reports_less(void **state) {
     assert_int_equal(one_counter("node.levels_proposed"), 0);
     assert_int_equal(node_too_old_member(one_node()), 3);
     assert_int_equal(status_of(WIRE_OP_SESSION_OPEN), WIRE_BUSY);
-    assert_int_equal(status_of(WIRE_OP_GET), WIRE_BUSY);
+    assert_int_equal(status_of(WIRE_OP_HOLDERS), WIRE_BUSY);
     one_is_silent(3);
     lead_for(2000);
     assert_int_equal(level(), FEATURE_LEVEL_OLDEST_SERVED);

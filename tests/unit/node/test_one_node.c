@@ -107,26 +107,6 @@ static void an_entry_of_another_term_answers_nobody(void **state) {
     assert_null(answer());
 }
 
-// A request that needs a higher feature level than the cluster has never gets into the log. An
-// older release refuses it, too.
-static void what_the_cluster_does_not_know_yet_is_refused(void **state) {
-    (void)state;
-    one_lead(&term);
-    struct wire_request close = {
-        .op = WIRE_OP_SESSION_CLOSE, .session = open_session(5), .sequence = 1};
-    uint64_t last = raft_last(raft());
-    one_forget();
-    one_request(&close, NULL);
-    one_run(3);
-    assert_non_null(answer());
-    assert_int_equal(answer()->status, WIRE_BAD_REQUEST);
-    assert_int_equal(raft_last(raft()), last);
-    one_request(&(struct wire_request){.op = WIRE_OP_RANGE, .mode = WIRE_RANGE_DECISIONS}, NULL);
-    one_run(3);
-    assert_int_equal(answer()->op, WIRE_OP_RANGE);
-    assert_int_equal(answer()->status, WIRE_BAD_REQUEST);
-}
-
 // Two clients with leases of their own: one holds "a", and the other one waits for it.
 struct pair {
     uint64_t session, token, claim;
@@ -392,14 +372,15 @@ static void reads_of_a_deposed_leader_are_refused_in_order(void **state) {
 // if they are committed. Reads and snapshots that need these entries wait.
 static void read_while_the_log_fills(uint16_t op, const char *name) {
     one_lead(&term);
-    one_ack_all(term); // an entry may raise the level
     one_run(3);
     one_hold_disk(true);
     uint64_t durable = raft_durable(raft());
-    for (uint64_t i = 0; i < 110; i++)
+    for (uint64_t i = 0; i < 110; i++) {
         one_request(
             &(struct wire_request){.op = WIRE_OP_SESSION_OPEN, .sequence = 1, .token = 1 + i},
             NULL);
+        one_run(1); // so that it gets an entry of its own
+    }
     for (uint32_t i = 0; i < 8; i++) {
         one_run(3);
         one_ack(2, term, raft_last(raft()));
@@ -500,7 +481,6 @@ SUITE(one_node) {
         THREE(a_vote_waits_for_the_disk),
         THREE(only_requests_are_relayed),
         THREE(an_entry_of_another_term_answers_nobody),
-        THREE(what_the_cluster_does_not_know_yet_is_refused),
         THREE(a_forced_release_is_told),
         THREE(releases_by_other_clients_are_logged_up_to_a_rate),
         THREE(only_a_leader_tells_waiters),

@@ -251,6 +251,7 @@ static void a_node_says_when_nobody_has_its_entries(void **state) {
 static void it_goes_on_if_the_leader_disappears(void **state) {
     follow();
     restart_with_rotten(3, 3);
+    one_run(5); // for the hello exchange
     one_append(2, 2, 2, 1, 0, NULL);
     one_run(10);
     assert_int_equal(raft_leader(raft()), 2);

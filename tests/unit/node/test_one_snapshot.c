@@ -1,5 +1,6 @@
 // Snapshots that a node receives from its leader, or sends to a follower. The test plays the other
 // nodes.
+#include "conclave_random.h"
 #include "machine/state/state.h"
 #include "one_fixture.h"
 #include "raft/snapshot/raft_snapshots_internal.h"
@@ -330,6 +331,7 @@ static void run_without_log_writes(uint32_t rounds) {
 // The log on disk has restarted after that snapshot, so it would not continue one of this state.
 static void a_damaged_snapshot_is_not_replaced_by_an_older_one(void **state) {
     one_restart_with_scrub();
+    one_run(5); // for the hello exchange
     make_snapshot(40);
     for (uint64_t index = 1; index <= 30; index++) append_entry(index);
     one_append(2, 1, 30, 1, 30, NULL);
@@ -464,16 +466,38 @@ static void a_replaced_snapshot_is_not_sent_on(void **state) {
     const struct wire_snapshot *chunk = chunk_to(3, 30);
     assert_non_null(chunk);
     uint64_t old = chunk->last_index;
-    until_next_snapshot();
-    chunk = chunk_to(3, 30);
-    assert_non_null(chunk);
+    for (uint32_t i = 0; i < 10 && chunk->last_index == old; i++) { // until its parts are merged
+        until_next_snapshot();
+        chunk = chunk_to(3, 30);
+        assert_non_null(chunk);
+    }
     assert_true(chunk->last_index > old);
     assert_int_equal(chunk->offset / 65536, 0);
 }
 
+// The node leads, and has values that cannot be compressed, so that a snapshot takes many chunks.
+static void lead_with_large_state(void) {
+    uint64_t random = 1;
+    one_lead(&term);
+    uint64_t session = open_session(200);
+    for (uint64_t sequence = 1; sequence <= 40; sequence++) {
+        uint64_t text[WIRE_VALUE_MAX / 8]; // the name and the value
+        for (uint32_t i = 0; i < WIRE_VALUE_MAX / 8; i++) text[i] = random_next(&random);
+        struct wire_request *put = one_say(ONE_CLIENT, WIRE_REQUEST, 0, sizeof *put + sizeof text);
+        *put =
+            (struct wire_request){put->head,   session,          sequence,
+                                  WIRE_OP_PUT, .name_length = 8, .value_length = sizeof text - 8};
+        memcpy(put + 1, text, sizeof text);
+        one_run(3);
+        one_ack_all(term);
+        one_run(3);
+        assert_int_equal(answer()->status, WIRE_OK);
+    }
+}
+
 static void a_sender_starts_over_when_told(void **state) {
     (void)state;
-    one_lead(&term);
+    lead_with_large_state();
     until_next_snapshot();
     const struct wire_snapshot *chunk = chunk_to(3, 30);
     assert_non_null(chunk);
@@ -499,7 +523,7 @@ static void a_sender_starts_over_when_told(void **state) {
 // it in reply to new chunks, it is true.
 static void a_sender_believes_what_it_is_told_again_and_again(void **state) {
     (void)state;
-    one_lead(&term);
+    lead_with_large_state();
     until_next_snapshot();
     const struct wire_snapshot *chunk = chunk_to(3, 30);
     assert_non_null(chunk);

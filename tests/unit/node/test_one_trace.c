@@ -169,7 +169,7 @@ static void of_many_at_once_one_is_followed(void **state) {
     one_run(2);
     one_ack_all(term);
     one_run(5);
-    assert_int_equal(only_trace()->index, raft_last(raft()) - 4);
+    assert_int_equal(only_trace()->index, machine_number(node_machine(one_node())) - 4);
 }
 
 static void what_is_never_answered_is_lost(void **state) {

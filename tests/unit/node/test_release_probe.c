@@ -35,6 +35,7 @@ static uint32_t rx_burst(struct port *port, uint64_t now_ns, struct packet *cons
         struct wire_hello *hello = wire_add(&writer, WIRE_HELLO, WIRE_HELLO_ANSWER, sizeof *hello);
         hello->nonce = member.nonce + member.has_stale_nonce;
         hello->level = member.level;
+        hello->state = WIRE_DISK_WHOLE;
     } else {
         struct wire_append *append = wire_add(&writer, WIRE_APPEND, 0, sizeof *append);
         append->term = 1;
