@@ -222,22 +222,6 @@ TEST_F(Shared, ACallbackDoesNotOutliveItsGuard) {
     EXPECT_TRUE(has_ended);
 }
 
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-TEST_F(Shared, OnLostWaitsForOtherCallbacksAndDoesNotBeginAfterItsGuard) {
-    Lock dropped = client.lock(name).value(), kept = client.lock(named("kept")).value();
-    dropped.on_lost([&](const Error &) { calls += 10; });
-    kept.on_lost([&](const Error &) { calls += resume ? 1 : 100; });
-    stall_callbacks();
-    client.close();
-    std::this_thread::sleep_for(50ms);
-    dropped = Lock();
-    resume = true;
-    client = std::move(other); // waits for the callbacks
-    EXPECT_EQ(calls, 1);
-}
-#pragma GCC diagnostic pop
-
 TEST_F(Shared, ALeaderThatWorksInsideItsCallbackIsTold) {
     const auto options = ElectOptions().policy(Policy::Preempt).ttl(1h);
     auto work = [&](Result<Leadership> lead) {

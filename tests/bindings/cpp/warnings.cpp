@@ -34,7 +34,6 @@ void other_temporaries(Client &client, Transaction &parts) {
     auto lock = Client::open()->lock("x");                           // Keep it in a variable
     for (auto &entry : client.keys("x")->entries) entry.key.clear(); // Write `.value().`
     for (auto &one : client.transaction(parts)->results) one = {};   // Write `.value().`
-    lock->on_lost([](const Error &) {});                             // Write when_lost()
 }
 
 bool correct_code(Client &client, const Lease &lease, std::vector<Result<Lock>> &all) {
@@ -49,7 +48,7 @@ bool correct_code(Client &client, const Lease &lease, std::vector<Result<Lock>> 
            std::mem_fn(&Lock::held)(lock);
 }
 
-// These have had their types since 0.7.0.
+// The warnings leave programs a way to take the addresses of these functions.
 bool (Result<Lock>::*has_value)() const noexcept = &Result<Lock>::has_value;
 bool (Result<Lock>::*is_true)() const noexcept = &Result<Lock>::operator bool;
 Lock *(Result<Lock>::*arrow)() = &Result<Lock>::operator->;

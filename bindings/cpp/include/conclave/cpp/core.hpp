@@ -123,13 +123,13 @@ class Core : public std::enable_shared_from_this<Core> {
     }
 
     // The agent is asked only after the listener was added, so no loss can slip in between.
-    void listen_for_loss(std::uint64_t item, Listener &&listener, bool is_urgent) {
+    void listen_for_loss(std::uint64_t item, Listener &&listener) {
         Listeners::Slot replaced;
         {
             auto lock = guard();
             listeners_.make_room(1);
             replaced = listeners_.take(Topic::Loss, item);
-            listeners_.add(Topic::Loss, item, std::move(listener)).is_urgent = is_urgent;
+            listeners_.add(Topic::Loss, item, std::move(listener));
         }
         conclave_completion loss{};
         loss.status = conclave_agent_check(agent_, item);

@@ -60,15 +60,15 @@ class Hold {
     /// it is running on another thread. So it may capture whatever outlives the guard, but must not
     /// wait for a thread that destroys the guard.
     template <class Callback> void when_lost(Callback callback) & {
-        listen_for_loss(std::move(callback), true);
-    }
-
-    /// Like when_lost(), but the callback waits until the other callbacks of the client have run.
-    template <class Callback>
-    [[deprecated("another callback can delay this one for ever. Write when_lost(), whose callback "
-                 "runs beside the others")]] void
-    on_lost(Callback callback) {
-        listen_for_loss(std::move(callback), false);
+        if (!core_ || is_released_) return;
+        listens_ = true;
+        const auto core = core_; // the callback may destroy this guard
+        detail::Listener listener(
+            [tell = std::move(callback)](detail::Core &, const conclave_completion &loss) mutable {
+                const Error error = detail::error_of(loss); // `auto &` can't take a temporary
+                tell(error);
+            });
+        core->listen_for_loss(item_, std::move(listener));
     }
 
     /// Releases the guard, which then holds nothing, and reports the cluster's answer. A loss,
@@ -136,18 +136,6 @@ class Hold {
     friend detail::Access;
     conclave_status status() const noexcept {
         return core_ ? conclave_agent_check(agent(), item_) : CONCLAVE_NOT_HOLDER;
-    }
-
-    template <class Callback> void listen_for_loss(Callback callback, bool is_urgent) {
-        if (!core_ || is_released_) return;
-        listens_ = true;
-        const auto core = core_; // the callback may destroy this guard
-        detail::Listener listener(
-            [tell = std::move(callback)](detail::Core &, const conclave_completion &loss) mutable {
-                const Error error = detail::error_of(loss); // `auto &` can't take a temporary
-                tell(error);
-            });
-        core->listen_for_loss(item_, std::move(listener), is_urgent);
     }
 
     std::shared_ptr<detail::Core> core_;

@@ -99,7 +99,6 @@ class Listeners {
     struct Slot {
         Listener listener; // empty while it runs
         bool cancelled = false;
-        bool is_urgent = false; // the listener waits for no other one
         std::uint32_t locks = 0;
     };
 
@@ -115,7 +114,7 @@ class Listeners {
         Slot &slot = map_of(topic).insert(std::move(node)).position->second;
         spare_.pop_back();
         slot.listener = std::move(listener);
-        slot.cancelled = slot.is_urgent = false;
+        slot.cancelled = false;
         slot.locks = 0;
         return slot;
     }

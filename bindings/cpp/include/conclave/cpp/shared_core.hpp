@@ -146,8 +146,8 @@ class SharedCore final : public Core {
         has_ended_ = next.kind == CONCLAVE_COMPLETION_POST;
         if (Listeners::Slot *inbox = listeners().find(Topic::Inbox, next.item)) {
             inbox->listener(*this, next);
-        } else if (Listeners::Slot *slot = listeners().find(topic_of(next), next.item)) {
-            if (slot->is_urgent) return start_loss_thread(next);
+        } else if (listeners().find(topic_of(next), next.item)) {
+            if (topic_of(next) == Topic::Loss) return start_loss_thread(next);
             due_.emplace_back(next);
         }
         bool wakes = has_ended_ || !due_.empty();
