@@ -239,25 +239,25 @@ final class Command {
     }
   }
 
-  @SuppressWarnings("deprecation")
   private Map<String, ?> race(long count) {
+    LockOptions options = new LockOptions();
     long acquireNanos = 0;
     for (int warming = 0; warming < 10; warming++) {
       long began = System.nanoTime();
-      Lock lock = client.lockAsync(name()).join();
-      acquireNanos = System.nanoTime() - began;
-      lock.release();
+      acquireNanos = client.withLockAsync(name(), options, l -> System.nanoTime() - began).join();
     }
     long granted = 0;
     SplittableRandom random = new SplittableRandom(1);
     for (long round = 0; round < count; round++) {
-      CompletableFuture<Lock> future = client.lockAsync(name());
+      CompletableFuture<Void> begun = new CompletableFuture<>();
+      CompletableFuture<?> future =
+          client.withLockAsync(name(), options, lock -> begun.complete(null));
       long end = System.nanoTime() + random.nextLong(2 * acquireNanos);
-      while (!future.isDone() && System.nanoTime() < end) {
+      while (!begun.isDone() && System.nanoTime() < end) {
         Thread.yield();
       }
-      if (!future.cancel(false)) {
-        future.join().release();
+      if (begun.isDone() || !future.cancel(false)) {
+        future.join();
         granted++;
       }
     }

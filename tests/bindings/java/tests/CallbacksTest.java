@@ -26,7 +26,6 @@ import java.util.concurrent.Semaphore;
 import org.junit.Test;
 
 /** Stages of futures, listeners, and notices of losses. */
-@SuppressWarnings("deprecation")
 public class CallbacksTest extends WithCluster {
   @Test
   public void stagesThatBlockStopNothing() throws Exception {
@@ -38,12 +37,11 @@ public class CallbacksTest extends WithCluster {
       for (int i = 0; i < 40; i++) {
         stages.add(
             client
-                .lockAsync(name, shared)
-                .thenAccept(lock -> {
+                .withLockAsync(name, shared, Lock::token)
+                .thenAccept(token -> {
                   client.addAsync(name, 1).join();
                   entered.release();
                   gate.join();
-                  lock.release();
                 }));
       }
     }
@@ -57,7 +55,8 @@ public class CallbacksTest extends WithCluster {
   @Test
   public void stageClosesClient() throws Exception {
     Lock held = client.lock(name, LONG);
-    CompletableFuture<Void> closed = client.lockAsync(name, LONG).thenRun(client::close);
+    CompletableFuture<Void> closed =
+        client.withLockAsync(name, LONG, Lock::token).thenRun(client::close);
     held.releaseAsync();
     closed.get();
     assertThrows(ClosedException.class, () -> client.get(name));
@@ -160,9 +159,9 @@ public class CallbacksTest extends WithCluster {
       Thread thread = new Thread(second);
       thread.start();
       eventually(() -> thread.getState() == Thread.State.WAITING);
-      CompletableFuture<Lock> third = client.lockAsync(name, LONG);
+      Future<Long> third = client.withLockAsync(name, LONG, Lock::token);
       first.release();
-      third.get().release();
+      third.get();
       second.get().close();
     }
   }
@@ -179,7 +178,7 @@ public class CallbacksTest extends WithCluster {
             });
     Thread.setDefaultUncaughtExceptionHandler((thread, error) -> uncaught.complete(error));
     try (Lock lock = client.lock(name, throwing)) {
-      client.lockAsync(name, LONG);
+      client.withLockAsync(name, LONG, Lock::token);
       assertSame(thrown, uncaught.get());
     } finally {
       Thread.setDefaultUncaughtExceptionHandler(null);

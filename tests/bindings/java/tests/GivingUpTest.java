@@ -1,32 +1,17 @@
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertThrows;
+import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
 import conclave.Client;
 import conclave.Lock;
 import java.lang.ref.WeakReference;
 import java.lang.reflect.Method;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
 import org.junit.Test;
 
-/** Futures of locks, leaderships and leases, after a wait for them has timed out. */
-@SuppressWarnings("deprecation")
+/** Locks, leaderships and leases that a program could lose track of. */
 public class GivingUpTest extends WithCluster {
-  /** A future cannot notice that anyOf() or allOf() has told the program of its result. */
-  private WeakReference<Object> grantAfterTimeout() throws Exception {
-    CompletableFuture<Lock> future;
-    try (Lock held = client.lock(name, LONG)) {
-      future = client.lockAsync(name, LONG);
-      assertThrows(TimeoutException.class, () -> future.get(1, MILLISECONDS));
-    }
-    return new WeakReference<>(CompletableFuture.anyOf(future, new CompletableFuture<>()).join());
-  }
-
   @Test
   public void collectionReleasesNoLock() throws Exception {
-    WeakReference<Object> lock = grantAfterTimeout();
+    WeakReference<Lock> lock = new WeakReference<>(client.lock(name, LONG));
     eventually(() -> {
       System.gc();
       return lock.get() == null;
@@ -35,16 +20,12 @@ public class GivingUpTest extends WithCluster {
     assertTrue(client.tryLock(name).isEmpty());
   }
 
+  /** Such a future cannot notice that a get() has timed out, so its hold would leak. */
   @Test
-  public void everyFutureOfAHoldIsDeprecated() {
-    int found = 0;
+  public void noMethodReturnsTheFutureOfAHold() {
     for (Method method : Client.class.getMethods()) {
       String result = method.getGenericReturnType().getTypeName();
-      if (result.matches(".*Future<conclave.(Lock|Leadership|Lease)>")) {
-        assertTrue(method.toString(), method.isAnnotationPresent(Deprecated.class));
-        found++;
-      }
+      assertFalse(method.toString(), result.matches(".*Future<conclave.(Lock|Leadership|Lease)>"));
     }
-    assertEquals(7, found);
   }
 }

@@ -14,7 +14,6 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.Test;
 
 /** Clients that nobody closes, and the loading of the native library. */
-@SuppressWarnings("deprecation")
 public class LifetimeTest extends WithCluster {
   private static Set<Thread> dispatchers() {
     Set<Thread> threads = new HashSet<>(Thread.getAllStackTraces().keySet());
@@ -74,13 +73,13 @@ public class LifetimeTest extends WithCluster {
 
   @Test
   public void openCallKeepsDroppedClient() throws Exception {
-    CompletableFuture<Lock> future;
+    CompletableFuture<Long> future;
     try (Lock held = client.lock(name, LONG)) {
-      future = Client.open(LONG_TIMEOUT).lockAsync(name, LONG);
+      future = Client.open(LONG_TIMEOUT).withLockAsync(name, LONG, Lock::token);
       dropClient();
       assertFalse(future.isDone());
     }
-    future.get().release();
+    future.get();
   }
 
   @Test
@@ -99,8 +98,8 @@ public class LifetimeTest extends WithCluster {
   /** A program that returns from main() with a lock, a wait and a watch. */
   public static void main(String[] arguments) throws InterruptedException {
     Client open = Client.open(LONG_TIMEOUT);
-    open.lockAsync(arguments[0], LONG).join().onLost();
-    open.lockAsync(arguments[0], LONG);
+    open.lock(arguments[0], LONG).onLost();
+    open.withLockAsync(arguments[0], LONG, Lock::token);
     open.watch(arguments[0]).nextAsync();
     System.out.print(Client.version());
   }

@@ -37,7 +37,6 @@ import org.junit.Test;
 import org.junit.function.ThrowingRunnable;
 
 /** The operations of the polled client, and its misuse. */
-@SuppressWarnings("deprecation")
 public class PolledTest extends WithCluster {
   private static final WriteOptions PLAIN = new WriteOptions();
 
@@ -125,7 +124,7 @@ public class PolledTest extends WithCluster {
     assertEquals(Failure.NONE, polled.end(done(polled.lock(name, told, 0))));
     long lock = polled.reuse(name, told, 5);
     assertNotEquals(0, lock);
-    client.lockAsync(name, LONG);
+    client.withLockAsync(name, LONG, Lock::token);
     expect("WANTED 5", lock, notice -> notice.kind() + " " + notice.context());
     assertThrows(
         InvalidArgumentException.class, () -> polled.lock(name, told.onWanted(Lock::close), 0));

@@ -33,7 +33,6 @@ import java.util.function.Consumer;
 import org.junit.Test;
 
 /** Interrupts, cancellations and virtual threads. */
-@SuppressWarnings("deprecation")
 public class WaitingTest extends WithCluster {
   /** Stays open, because a client goes on sending to it until the JVM exits. */
   private static DatagramSocket silent;
@@ -164,13 +163,17 @@ public class WaitingTest extends WithCluster {
     client.lock(name, LONG).release();
   }
 
+  private static CompletableFuture<Long> tokenOf(Client client, String name, LockOptions options) {
+    return client.withLockAsync(name, options, Lock::token);
+  }
+
   @Test
   public void grantThatRacesWithCancelIsReleased() throws Exception {
     for (int round = 0; round < ROUNDS; round++) {
-      CompletableFuture<Lock> future = client.lockAsync(name, LONG);
+      CompletableFuture<Long> future = tokenOf(client, name, LONG);
       pause(round);
       if (!future.cancel(false)) {
-        future.get().release();
+        future.get();
       }
     }
     client.lock(name, LONG).release();
@@ -180,17 +183,17 @@ public class WaitingTest extends WithCluster {
   public void futureThatTheProgramEndsFreesItsPlace() throws Exception {
     try (Lock held = client.lock(name, LONG);
         Client narrow = Client.open(new ClientOptions().timeout(HOUR).locks(1))) {
-      assertTrue(narrow.lockAsync(name, LONG).cancel(false));
-      assertTrue(narrow.lockAsync(name, LONG).complete(null));
-      Future<Lock> timed = narrow.lockAsync(name, LONG).orTimeout(1, TimeUnit.MILLISECONDS);
+      assertTrue(tokenOf(narrow, name, LONG).cancel(false));
+      assertTrue(tokenOf(narrow, name, LONG).complete(null));
+      Future<Long> timed = tokenOf(narrow, name, LONG).orTimeout(1, TimeUnit.MILLISECONDS);
       assertEquals(TimeoutException.class, failureOf(timed).getClass());
-      eventually(() -> narrow.lockAsync(name + "/free", LONG).handle((l, e) -> e == null).get());
+      eventually(() -> tokenOf(narrow, name + "/free", LONG).handle((l, e) -> e == null).get());
     }
   }
 
   @Test
   public void callEndsBeforeTheStagesOfItsFutureRun() throws Exception {
-    List<Consumer<CompletableFuture<Lock>>> endings =
+    List<Consumer<CompletableFuture<Long>>> endings =
         List.of(
             future -> future.cancel(false),
             future -> future.orTimeout(1, TimeUnit.MILLISECONDS),
@@ -198,12 +201,12 @@ public class WaitingTest extends WithCluster {
     try (Lock held = client.lock(name, LONG);
         Client narrow = Client.open(new ClientOptions().timeout(HOUR).locks(1))) {
       narrow.lock(name + "/free", LONG).release();
-      for (Consumer<CompletableFuture<Lock>> ending : endings) {
-        CompletableFuture<Lock> waiting = narrow.lockAsync(name, LONG);
+      for (Consumer<CompletableFuture<Long>> ending : endings) {
+        CompletableFuture<Long> waiting = tokenOf(narrow, name, LONG);
         narrow.get(name); // by now it has the only place
-        Future<Lock> next = waiting.handle((l, e) -> narrow.lockAsync(name + "/free", LONG).join());
+        Future<Long> next = waiting.handle((l, e) -> tokenOf(narrow, name + "/free", LONG).join());
         ending.accept(waiting);
-        next.get().release();
+        next.get();
       }
     }
   }
@@ -216,7 +219,7 @@ public class WaitingTest extends WithCluster {
       BusyException busy = assertThrows(BusyException.class, () -> client.lock(name, brief));
       assertEquals("rounded up, and not to no wait", "wait_timeout", busy.status());
       assertTrue(List.of(busy.getStackTrace()).toString().contains(name));
-      assertEquals(busy.toString(), failureOf(client.lockAsync(name, brief)).toString());
+      assertEquals(busy.toString(), failureOf(tokenOf(client, name, brief)).toString());
     }
   }
 

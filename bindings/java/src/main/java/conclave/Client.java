@@ -128,43 +128,6 @@ public final class Client implements AutoCloseable {
     return requests.lock(call -> call.lock(fixed, options), options).await();
   }
 
-  /**
-   * As {@link #lock(String)}, with a future.
-   *
-   * @deprecated Use {@link #withLockAsync}, or {@link #lock(String, LockOptions)} with {@link
-   *     GrantOptions#waitAtMost}. If {@code get} times out or is interrupted, or if you cancel or
-   *     time out a later stage, the lock is still granted, and stays held until you release it.
-   *     Only cancelling or timing out this future itself ends the wait.
-   */
-  @Deprecated
-  public CompletableFuture<Lock> lockAsync(String name) {
-    return lockAsync(name, LockOptions.DEFAULTS);
-  }
-
-  /**
-   * As {@link #lock(String, LockOptions)}, with a future.
-   *
-   * @deprecated Use that method, or {@link #withLockAsync}: see {@link #lockAsync(String)}.
-   */
-  @Deprecated
-  public CompletableFuture<Lock> lockAsync(String name, LockOptions options) {
-    Lock kept = session.reuse(name, options);
-    return kept != null
-        ? CompletableFuture.completedFuture(kept)
-        : requests.lock(call -> call.lock(name, options), options).future();
-  }
-
-  /**
-   * As {@link #lock(List, LockOptions)}, with a future.
-   *
-   * @deprecated Use that method: see {@link #lockAsync(String)}.
-   */
-  @Deprecated
-  public CompletableFuture<Lock> lockAsync(List<String> names, LockOptions options) {
-    List<String> fixed = List.copyOf(names);
-    return requests.lock(call -> call.lock(fixed, options), options).future();
-  }
-
   /** Takes an exclusive lock if it is free now. */
   public Optional<Lock> tryLock(String name) {
     return tryLock(name, LockOptions.DEFAULTS);
@@ -257,14 +220,24 @@ public final class Client implements AutoCloseable {
     }
   }
 
+  /** Not public: if a get() or a later stage of this future timed out, the lock would leak. */
+  private CompletableFuture<Lock> lockAsync(String name, LockOptions options) {
+    Lock kept = session.reuse(name, options);
+    return kept != null
+        ? CompletableFuture.completedFuture(kept)
+        : requests.lock(call -> call.lock(name, options), options).future();
+  }
+
   /** Gives the lock and the result to a thread for callbacks, unless the result is done before. */
   private <T> CompletableFuture<T> whenLocked(
       String name, LockOptions options, BiConsumer<Lock, CompletableFuture<T>> user) {
     CompletableFuture<Lock> granted = lockAsync(name, options);
-    CompletableFuture<T> result = new CompletableFuture<>();
-    result.whenComplete((value, thrown) -> granted.cancel(false));
+    CompletableFuture<T> result = new Promise<>(() -> granted.cancel(false));
     granted.whenCompleteAsync(
         (lock, failure) -> {
+          if (granted.isCancelled()) {
+            return; // the program is completing the result
+          }
           if (failure != null) {
             result.completeExceptionally(failure);
           } else if (result.isDone()) {
@@ -325,27 +298,6 @@ public final class Client implements AutoCloseable {
     return requests.elect(name, value, options).await();
   }
 
-  /**
-   * As {@link #elect(String, String)}, with a future.
-   *
-   * @deprecated Use that method: see {@link #lockAsync(String)}.
-   */
-  @Deprecated
-  public CompletableFuture<Leadership> electAsync(String name, String value) {
-    return electAsync(name, Bytes.of(value), ElectionOptions.DEFAULTS);
-  }
-
-  /**
-   * As {@link #elect(String, Bytes, ElectionOptions)}, with a future.
-   *
-   * @deprecated Use that method: see {@link #lockAsync(String)}.
-   */
-  @Deprecated
-  public CompletableFuture<Leadership> electAsync(
-      String name, Bytes value, ElectionOptions options) {
-    return requests.elect(name, value, options).future();
-  }
-
   /** Returns the leader of an election, if it has one. */
   public Optional<Leader> leader(String name) {
     return requests.leader(name).join();
@@ -374,26 +326,6 @@ public final class Client implements AutoCloseable {
   /** Opens a lease. The name only selects its group. */
   public Lease lease(String name, LeaseOptions options) {
     return requests.lease(name, options).join();
-  }
-
-  /**
-   * As {@link #lease(String)}, with a future.
-   *
-   * @deprecated Use that method: see {@link #lockAsync(String)}.
-   */
-  @Deprecated
-  public CompletableFuture<Lease> leaseAsync(String name) {
-    return leaseAsync(name, new LeaseOptions());
-  }
-
-  /**
-   * As {@link #lease(String, LeaseOptions)}, with a future.
-   *
-   * @deprecated Use that method: see {@link #lockAsync(String)}.
-   */
-  @Deprecated
-  public CompletableFuture<Lease> leaseAsync(String name, LeaseOptions options) {
-    return requests.lease(name, options).future();
   }
 
   /** Asks the cluster whether this token still holds the lock. */

@@ -81,7 +81,24 @@ abstract class Request<T> extends Item {
   /** As a stage of the outcome, this would hide a full heap from the dispatcher. */
   private void passOn() {
     if (promise != null && !outcome.isCancelled()) { // or the program is completing the future
-      Callbacks.complete(promise::pass);
+      Callbacks.complete(this::pass);
+    }
+  }
+
+  /** Completes the program's future with the outcome, which is done. It can be repeated. */
+  private void pass() {
+    T result;
+    try {
+      result = outcome.join();
+    } catch (CompletionException failure) {
+      promise.completeExceptionally(failure.getCause());
+      return;
+    }
+    if (promise.complete(result)) {
+      return;
+    }
+    if (promise.isCompletedExceptionally() || promise.join() != result) {
+      discard(result);
     }
   }
 
@@ -94,7 +111,7 @@ abstract class Request<T> extends Item {
     }
   }
 
-  static void discard(Object result) {
+  private static void discard(Object result) {
     if (result instanceof Hold) {
       ((Hold) result).discard();
     }
@@ -140,13 +157,13 @@ abstract class Request<T> extends Item {
 
   /** A future for the program. If the program completes or cancels it, the call is given up. */
   final CompletableFuture<T> future() {
-    promise = new Promise<>(this);
+    promise = new Promise<>(this::giveUp);
     start();
     return promise;
   }
 
   /** A second thread must not go on before the first one has ended the call. */
-  final synchronized void giveUp() {
+  private synchronized void giveUp() {
     if (!outcome.isDone() && outcome.cancel(false)) {
       end();
     }
