@@ -10,18 +10,11 @@ CLOCKS_AHEAD_S=(-10 0 10)
 
 gateway_program() { echo "${GATEWAY_BUILDS[$1 - 1]}/gateway/program/conclave-gateway"; } # NUMBER
 
-# A gateway that refuses its file gets only the settings of release 0.6.0.
 configure_gateway() { # NUMBER
     local file=keys/gateway-$1/gateway.ini
     sed -i "s|^data_dir = .*|data_dir = $CLUSTER_DIR/mirror$1|" "$file"
     printf '[zookeeper]\nlisten = %s\n' "${ZOOKEEPER_ADDRESSES[$1 - 1]}" >> "$file"
     printf '[consul]\nlisten = %s\nmin_ttl = 1s\n' "${CONSUL_ADDRESSES[$1 - 1]}" >> "$file"
-    ! "$(gateway_program "$1")" --config "$file" --check &> /dev/null || return 0
-    say "gateway $1 refuses the settings of this build, and gets those of release 0.6.0"
-    awk '/^\[/ { section = $1 }
-        section $1 ~ /^\[(cluster|security|mirror|etcd|redis|tls)\](\[.*|endpoints|id|credentials|data_dir|listen)$/ ||
-            section == "[tls]"' "$file" > older.ini
-    mv older.ini "$file"
 }
 
 # The keys below value/ are for large reads.

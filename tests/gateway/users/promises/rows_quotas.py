@@ -7,10 +7,12 @@ from frontends import (
     Consul,
     Denied,
     Etcd,
+    EtcdWithPassword,
     Full,
     Library,
     Redis,
     RedisConnection,
+    RedisWithPassword,
     ZooKeeper,
     ZooKeeperConnection,
     encode,
@@ -345,9 +347,14 @@ def a_gateway_above_its_own_quota_keeps_its_clients(case):
     assert metric(case, "requests_over_quota_total") > 0 and "no leader" not in case.gateway.log()
 
 
-@row(only=at_gateways, needs_slow_uploads=True)
+def use_unlisted_gateway(case, **settings):
+    """The nodes ignore its pacing secret, so they slow down the uploads of users with a quota."""
+    case.use_gateway(case.user("read:", with_password=False).file, **settings)
+
+
+@row(only=(EtcdWithPassword, RedisWithPassword))
 def a_slow_upload_delays_nobody_else(case):
-    case.use_gateway()
+    use_unlisted_gateway(case)
     hog, other = case.frontend(quota="requests=20"), case.frontend()
     hog.get(case.mine)  # a session may need a commit
     commits = metric(case, "commits_total")
@@ -359,9 +366,9 @@ def a_slow_upload_delays_nobody_else(case):
     upload.result()
 
 
-@row(only=once, needs_slow_uploads=True)
+@row(only=RedisWithPassword)
 def a_slow_upload_of_a_slow_script_delays_no_other_script(case):
-    case.use_gateway(redis="script_time = 5s")
+    use_unlisted_gateway(case, redis="script_time = 5s")
     hog, other = case.frontend(quota="requests=20"), case.frontend()
     script = "for i = 1, 10000000 do end return redis.call('set', KEYS[1], ARGV[1])"
     upload = in_background(hog.call, "EVAL", script, 1, case.mine + "slow", "x" * 2**20)

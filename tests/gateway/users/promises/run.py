@@ -62,7 +62,6 @@ def main():
         importlib.import_module(path.stem)
     rows = [row for row in ROWS if re.search(options.rows, f"{row.group}: {row.__name__}")]
     rows = [row for row in rows if row.is_quick or not options.quick]
-    rows = [row for row in rows if options.node or not row.needs_slow_uploads]
     rows = [row for row in rows if os.environ.get("TEST_CASE", "") in ("", row.__name__)]
     frontends = [kind for kind in FRONTENDS if re.search(options.frontends, kind.name)]
     assert rows and frontends, "nothing was chosen"

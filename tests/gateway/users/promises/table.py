@@ -6,16 +6,16 @@ from frontends import Denied, Frontend
 ROWS = []
 
 
-def row(only=Frontend, quick=False, needs_slow_uploads=False):
+def row(only=Frontend, quick=False):
     """`only`: the class of frontends that the promise concerns, a tuple of such, or a function that chooses them.
 
-    A quick row neither waits for a clock nor depends on speed. Only the nodes of 0.7.0 slow a gateway's uploads down.
+    A quick row neither waits for a clock nor depends on speed.
     """
 
     def add(function):
         function.group = function.__module__.removeprefix("rows_")
         function.concerns = (lambda kind: issubclass(kind, only)) if isinstance(only, (type, tuple)) else only
-        function.is_quick, function.needs_slow_uploads = quick, needs_slow_uploads
+        function.is_quick = quick
         ROWS.append(function)
         return function
 
