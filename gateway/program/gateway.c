@@ -93,14 +93,6 @@ static void on_signal(int number, short what, void *context) {
 
 // ---------------------------------------------------------------- health
 
-// Only ZooKeeper and Consul need this feature level. Others stay ready while nodes are upgraded.
-static bool cluster_is_too_old(const struct gateway *gateway) {
-    const struct keyspace *keyspace = cluster_keyspace(gateway->cluster);
-    const uint64_t needy = 1u << REGISTRY_ZOOKEEPER | 1u << REGISTRY_CONSUL;
-    return (gateway->registry_options.entry.protocols & ~needy) == 0 &&
-           keyspace_has_leader(keyspace) && keyspace->barrier.level < FEATURE_SHARED_KEYS;
-}
-
 static const struct etcd_fault *find_fault(void *context) {
     static const struct etcd_fault certificate = {
         "CERTIFICATE EXPIRED", "conclave: [tls] certificate has expired. Replace its file"};
@@ -115,14 +107,14 @@ static const struct etcd_fault *find_fault(void *context) {
         "LOADING", "conclave: the gateway is joining the other gateways. Wait"};
     static const struct etcd_fault level = {
         "FEATURE LEVEL",
-        "conclave: the cluster is too old for this gateway's protocols. Upgrade its nodes"};
+        "conclave: the cluster's feature level is too low for this gateway. Upgrade its nodes"};
     struct gateway *gateway = context;
     if (gateway->is_reading_file) return &reading;
     if (gateway->stage == LOADED) return &joining;
     enum cluster_credentials credentials = cluster_credentials(gateway->cluster);
     if (credentials == CREDENTIALS_EXPIRED) return &expired;
     if (credentials == CREDENTIALS_REFUSED) return &refused;
-    if (cluster_is_too_old(gateway)) return &level;
+    if (cluster_lacks_level(gateway->cluster)) return &level;
     return server_certificate_has_expired(gateway->server) ? &certificate : NULL;
 }
 

@@ -116,7 +116,7 @@ void own_entry_add(struct registry_options *options, enum registry_protocol prot
     add_address(entry, (struct registry_address){(uint8_t)protocol, flags, instance, 1}, place);
 }
 
-// A proxy can make up for a wrong scheme or certificate, and release 0.6.0 accepts a wildcard.
+// These are only warnings, because a proxy can make up for a wrong scheme or certificate.
 static void warn_of_url(const struct server *server, const char *section,
                         const struct port_settings *ports) {
     const struct listen_address *url = &ports->advertised;

@@ -571,7 +571,7 @@ groups:
         annotations:
           summary: "Gateway {{ $labels.instance }} serves clients, but nodes and other gateways do not know it"
           description: >-
-            Its log names the cause, unless the feature level is still too low. (docs/reference/gateway-server.md)
+            Its log names the cause. (docs/reference/gateway-server.md)
       - alert: ConclaveZooKeeperSequenceEndsSoon
         expr: max by (job, namespace) (conclave_gateway_zookeeper_sequence) > 1.5e9
         for: 10m

@@ -95,9 +95,6 @@ static void begin(struct consul_call *call, const struct consul_route *route,
         consul_refuse(call, 400, "%s", route->missing);
     } else if (is_other(consul_parameter(&call->target, "dc"), consul->options->datacenter)) {
         consul_refuse(call, 500, "No path to datacenter");
-    } else if (call->pipeline.upstream != NULL &&
-               consul->keyspace->barrier.level < FEATURE_SHARED_KEYS) {
-        consul_refuse(call, 500, "The cluster's feature level is too low. Upgrade its nodes");
     } else {
         call = g_realloc(call, handler->bytes);
         memset(call + 1, 0, handler->bytes - sizeof *call);

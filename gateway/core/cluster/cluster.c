@@ -69,15 +69,16 @@ static void tell_opened(struct cluster *cluster) {
 
 static void tell_failure(struct cluster *cluster, uint16_t status) {
     const char *problem = conclave_problem(upstream_handle(cluster->keyspace.own));
+    bool lacks_level = cluster_lacks_level(cluster);
     // A new cluster reaches its level a moment after its first election.
-    if (status == WIRE_BAD_REQUEST && handle_now_ns() < cluster->began_ns + LOG_PAUSE_NS) return;
+    if (lacks_level && handle_now_ns() < cluster->began_ns + LOG_PAUSE_NS) return;
     if (cluster->failed_ns != 0 && handle_now_ns() < cluster->failed_ns + LOG_PAUSE_NS) return;
     cluster->failed_ns = handle_now_ns();
-    if (status == WIRE_BAD_REQUEST)
+    if (lacks_level)
         log_line(LEVEL_WARNING,
-                 "the cluster has not reached feature level %u, which a gateway needs. Upgrade "
-                 "all nodes; `conclave upgrade status` shows them. The gateway tries again",
-                 FEATURE_COMMITS);
+                 "the cluster has not reached feature level %u, so the gateway waits, and serves "
+                 "no clients. Upgrade all nodes; `conclave upgrade status` shows them",
+                 FEATURE_LEVEL_OLDEST_SERVED);
     else
         log_line(LEVEL_WARNING, "the gateway cannot follow the cluster, and tries again. %s %s",
                  conclave_status_sentence((enum conclave_status)status),
@@ -193,6 +194,10 @@ struct cluster *cluster_open(struct event_base *loop, const struct cluster_optio
 
 struct origin cluster_origin(const struct cluster *cluster) {
     return syncer_origin(cluster->syncer);
+}
+
+bool cluster_lacks_level(const struct cluster *cluster) {
+    return cluster->syncer != NULL && syncer_lacks_level(cluster->syncer);
 }
 
 void cluster_start(struct cluster *cluster, struct syncer_source source,

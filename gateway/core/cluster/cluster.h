@@ -37,6 +37,7 @@ struct cluster *cluster_open(struct event_base *loop, const struct cluster_optio
 void cluster_start(struct cluster *cluster, struct syncer_source source,
                    void (*meanwhile)(void *context));
 struct origin cluster_origin(const struct cluster *cluster); // of the mirror, while that is open
+bool cluster_lacks_level(const struct cluster *cluster);     // see syncer_lacks_level()
 // Sends the requests that have gathered, and may run callbacks. Call it before the loop sleeps.
 void cluster_flush(struct cluster *cluster);
 enum cluster_credentials {

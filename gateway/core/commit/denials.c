@@ -62,7 +62,7 @@ static uint16_t ask_to_read(struct report *report) {
 }
 
 // The user may have just got the permission. So there is a condition, which everybody may ask for
-// and which never holds. It is an equality, because older nodes have no other comparison.
+// and which never holds.
 static uint16_t ask_to_write(struct report *report) {
     static const uint8_t shared[] = {WIRE_INTERNAL_SHARED};
     const struct conclave_step steps[] = {{.kind = CONCLAVE_IF_MODIFIED,

@@ -281,7 +281,7 @@ static uint16_t send_plan(struct job *job) {
 }
 
 static bool fits(const struct job *job) {
-    return plan_fits(&job->plan, wire_barrier_steps_max(&job->upstream->keyspace->barrier));
+    return plan_fits(&job->plan, WIRE_LONG_STEPS_MAX);
 }
 
 static void commit(struct job *job) {

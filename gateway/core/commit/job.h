@@ -13,7 +13,7 @@
 // (key_queues.h), so that a busy key costs one commit for each of them. Large commits wait until
 // the mirror has the earlier ones, or they would push events out of the nodes' history faster than
 // mirrors read them. An identity with the quota `requests` waits only for its own large commits,
-// and nobody else waits for them: below FEATURE_PACED_FRAMES, the nodes slow its uploads down.
+// and nobody else waits for them: nodes that don't know the gateway slow its uploads down.
 #ifndef CONCLAVE_GATEWAY_JOB_H
 #define CONCLAVE_GATEWAY_JOB_H
 

@@ -271,10 +271,9 @@ static void hand_over(struct key_queue *key_queue, bool is_first, struct plan *p
 }
 
 void key_queues_hand_over(const struct contender *contender, struct plan *plan) {
-    uint32_t steps_max = wire_barrier_steps_max(&contender->upstream->keyspace->barrier);
     for (guint i = 0; contender->held != NULL && i < contender->held->len; i++) {
         struct key_queue *key_queue = contender->held->pdata[i];
-        if (key_queue->reservations.position != 0 && plan_fits(plan, steps_max - 1) &&
+        if (key_queue->reservations.position != 0 && plan_fits(plan, WIRE_LONG_STEPS_MAX - 1) &&
             reservations_may_write(&key_queue->reservations, contender->upstream))
             hand_over(key_queue, i == 0, plan);
     }

@@ -33,10 +33,6 @@ void lease_plan_record(struct plan *plan, struct lease_name name, uint64_t lease
     plan_put(plan, stored_bytes(&stored), value, lease, CONCLAVE_STEP_INTERNAL);
 }
 
-uint8_t lease_flags(const struct upstream *upstream) {
-    return upstream->keyspace->barrier.level >= FEATURE_PAUSABLE_LEASES ? WIRE_LEASE_PAUSABLE : 0;
-}
-
 int64_t lease_draw_id(void) {
     uint64_t id = 0;
     while (id >> 1 == 0) (void)!getrandom(&id, sizeof id, 0);
@@ -96,7 +92,7 @@ void lease_grant_named(struct upstream *upstream, const struct lease_parameters 
                      : g_snprintf(note, sizeof note, "%c%s%c%c%c%s", 0, parameters->host, 0, 0, 0,
                                   parameters->title);
     const struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
-                                     .mode = lease_flags(upstream),
+                                     .mode = WIRE_LEASE_PAUSABLE,
                                      .value = note,
                                      .value_length = (uint16_t)length,
                                      .ttl_ms = parameters->ttl_ms};

@@ -18,8 +18,6 @@ const struct version *lease_plan_read(struct plan *plan, struct lease_name name)
 void lease_plan_record(struct plan *plan, struct lease_name name, uint64_t lease,
                        struct bytes record);
 
-// The `mode` of a grant or a renewal: pausable, if the cluster supports that.
-uint8_t lease_flags(const struct upstream *upstream);
 int64_t lease_draw_id(void); // above 0
 
 struct lease_parameters { // what to grant

@@ -5,7 +5,7 @@
 
 // Keys in a part of a deletion that is cut. Others can be added before it runs, so this is well below the limit.
 #define RANGE_PART (CONCLAVE_RANGE_KEYS_MAX / 2)
-// Keys of a range with a long bound. So many steps also work with older nodes, and with full disks.
+// Keys of a range with a long bound. So many steps also work with full disks.
 #define NAMES_PART (CONCLAVE_STEPS_MAX - 1)
 
 void plan_clear(struct plan *plan) {

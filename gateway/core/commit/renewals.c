@@ -16,7 +16,7 @@ struct renewals {
     GHashTable *queues;          // by upstream
     GHashTable *ttls, *old_ttls; // in ms, by the cluster's lease
     uint64_t ttls_ns;            // when `ttls` was begun ...
-    uint64_t cluster_uid, level; // ... and for which cluster and feature level
+    uint64_t cluster_uid;        // ... and for which cluster
 };
 
 struct way { // one kind of renewals: with a request each, or with shared ones
@@ -56,17 +56,15 @@ static void age_ttls(struct renewals *renewals) {
     renewals->ttls = g_hash_table_new(NULL, NULL);
 }
 
-// Another cluster can use the same numbers. At a new feature level, leases must be made pausable.
+// Another cluster can use the same numbers.
 static void forget_old_ttls(struct renewals *renewals, uint64_t now_ns) {
     const struct wire_barrier *barrier = &renewals->keyspace->barrier;
-    bool has_changed =
-        barrier->cluster_uid != renewals->cluster_uid || barrier->level != renewals->level;
+    bool has_changed = barrier->cluster_uid != renewals->cluster_uid;
     if (!has_changed && now_ns < renewals->ttls_ns + TTLS_NS) return;
     age_ttls(renewals);
     if (has_changed) age_ttls(renewals);
     renewals->ttls_ns = now_ns;
     renewals->cluster_uid = barrier->cluster_uid;
-    renewals->level = barrier->level;
 }
 
 static uint64_t find_ttl(const struct renewals *renewals, uint64_t lease) { // 0: it is not known
@@ -199,9 +197,8 @@ static void send_single(struct renewal_queue *queue) {
                                      .count = 1,
                                      .name = (const char *)name.data,
                                      .name_length = name.length};
-    const struct engine_call renew = {.op = WIRE_OP_LEASE_KEEPALIVE,
-                                      .mode = lease_flags(queue->upstream),
-                                      .lease = renewal->lease};
+    const struct engine_call renew = {
+        .op = WIRE_OP_LEASE_KEEPALIVE, .mode = WIRE_LEASE_PAUSABLE, .lease = renewal->lease};
     queue->singles.open++;
     send_call(queue, renewal->lease == 0 ? scan : renew, on_single, renewal);
 }

@@ -17,7 +17,7 @@ uint32_t rights_add(struct rights *rights, struct bytes list);
 void rights_clear(struct rights *rights);
 bool rights_equal(const struct rights *a, const struct rights *b);
 uint32_t rights_count(const struct rights *rights);
-// Nodes send the quotas in the prefix field of a rule without permissions, from feature level 13.
+// Nodes send the quotas in the prefix field of a rule without permissions.
 struct share_quotas rights_quotas(const struct rights *rights);
 bool rights_have_any(const struct rights *rights, uint8_t permission); // for some name
 // Do the rules together give this one permission for every name of the range?

@@ -148,10 +148,6 @@ struct bytes store_value(const struct key_store *store, struct key_slot *slot) {
     return now->value;
 }
 
-bool store_has_tokens(const struct key_store *store) {
-    return store->upstream->keyspace->barrier.flags & WIRE_BARRIER_ANEW;
-}
-
 // ---------------------------------------------------------------- writing
 
 static void begin_change(struct key_store *store, struct key_slot *slot) {
@@ -298,7 +294,7 @@ bool store_range_is_deleted(const struct key_store *store, struct bytes name) {
 static bool fits_a_commit(struct key_store *store) {
     const struct store_totals *totals = &store->totals;
     return totals->bytes <= STORE_CHANGE_BYTES &&
-           (totals->guards + totals->actions <= store_steps_max(store) ||
+           (totals->guards + totals->actions <= WIRE_LONG_STEPS_MAX ||
             (store_was_unused(store) && store_join(store)));
 }
 

@@ -152,9 +152,6 @@ struct bytes store_value(const struct key_store *store, struct key_slot *slot);
 bool store_may(const struct upstream *upstream, uint8_t permission, struct bytes name);
 void store_require(struct key_store *store, uint8_t permission, struct bytes name);
 void store_require_range(struct key_store *store, uint8_t permission, struct range range);
-// False: the cluster is too old. A key that one commit deletes and creates again would keep its
-// token.
-bool store_has_tokens(const struct key_store *store);
 
 // This copies the value, and keeps the TTL or the lease. The former value stays valid until
 // store_free_garbage().
@@ -186,7 +183,6 @@ bool store_range_is_deleted(const struct key_store *store, struct bytes name);
 
 // ---------------------------------------------------------------- the commit (store_plan.c)
 
-uint32_t store_steps_max(const struct key_store *store); // that the cluster accepts at present
 bool store_join(struct key_store *store); // merges steps to ranges. False: still too many
 void store_plan(struct key_store *store, struct plan *plan); // the plan points into the store
 

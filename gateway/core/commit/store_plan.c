@@ -133,10 +133,6 @@ static struct cost cost_of(const struct key_store *store, const struct joining *
     return cost;
 }
 
-uint32_t store_steps_max(const struct key_store *store) {
-    return wire_barrier_steps_max(&store->upstream->keyspace->barrier);
-}
-
 bool store_join(struct key_store *store) {
     struct joining *joining = &store->joining;
     unsigned fits = 1, is_too_high = NEVER_JOINED;
@@ -146,12 +142,12 @@ bool store_join(struct key_store *store) {
     joining->neighbours = find_neighbours(store);
     while (fits + 1 < is_too_high) {
         joining->closeness = (fits + is_too_high) / 2;
-        *(cost_of(store, joining).steps <= store_steps_max(store) ? &fits : &is_too_high) =
+        *(cost_of(store, joining).steps <= WIRE_LONG_STEPS_MAX ? &fits : &is_too_high) =
             joining->closeness;
     }
     joining->closeness = fits;
     struct cost cost = cost_of(store, joining);
-    return cost.steps <= store_steps_max(store) && cost.keys_in_ranges <= CONCLAVE_RANGE_KEYS_MAX;
+    return cost.steps <= WIRE_LONG_STEPS_MAX && cost.keys_in_ranges <= CONCLAVE_RANGE_KEYS_MAX;
 }
 
 // ---------------------------------------------------------------- the plan
@@ -168,7 +164,7 @@ static void plan_slot_guard(const struct key_slot *slot, struct plan *plan) {
 // Only a gateway may change how long another identity's key lasts.
 static uint8_t flags_for_owner(const struct key_store *store, const struct key_slot *slot) {
     const struct content *now = &slot->now;
-    if (now->takes_over || store->upstream->keyspace->barrier.level < FEATURE_KEEP_OWNER) return 0;
+    if (now->takes_over) return 0;
     bool can_expire = now->ttl_ms != 0 || (slot->base != NULL && slot->base->lease != 0);
     if (!now->has_new_ttl || !can_expire) return WIRE_STEP_KEEP_OWNER | CONCLAVE_STEP_KEEP_LEASE;
     return store->is_of_gateway ? WIRE_STEP_KEEP_OWNER : 0;
@@ -192,7 +188,7 @@ static void plan_action(const struct key_store *store, struct key_slot *slot, st
     const struct conclave_step step = {
         .flags = (now->has_new_value ? 0 : CONCLAVE_STEP_KEEP_VALUE) |
                  (now->has_new_ttl ? 0 : CONCLAVE_STEP_KEEP_LEASE) |
-                 (now->was_deleted && store_has_tokens(store) ? CONCLAVE_STEP_ANEW : 0) |
+                 (now->was_deleted ? CONCLAVE_STEP_ANEW : 0) |
                  (slot->is_internal ? CONCLAVE_STEP_INTERNAL : 0) | flags_for_owner(store, slot),
         .tag = now->has_new_value && store->forms != NULL ? store->forms->tag_of(now->type) : 0,
         .lease = now->lease,

@@ -304,11 +304,9 @@ static void on_barrier(void *context, const struct engine_result *result) {
 }
 
 // If the node applied the quota again, what several gateways have admitted would time out there.
-// Older nodes drop such frames, and may have taken the place of a cluster that has gone silent.
 static bool sends_pacing_secret(const struct upstream *upstream) {
-    const struct keyspace *keyspace = upstream->keyspace;
-    return (upstream == keyspace->own ? shares_are_in_use() : share_is_paced(upstream->share)) &&
-           keyspace->barrier.level >= FEATURE_PACED_FRAMES && keyspace_has_leader(keyspace);
+    bool is_own = upstream == upstream->keyspace->own;
+    return is_own ? shares_are_in_use() : share_is_paced(upstream->share);
 }
 
 void upstream_flush(struct upstream *upstream) {

@@ -2,6 +2,7 @@
 #include "syncer.h"
 
 #include "commit/key_queues.h"
+#include "feature_levels.h"
 #include "follow_internal.h"
 #include "mirror/work.h"
 #include "scan.h"
@@ -32,6 +33,7 @@ struct syncer {
     bool has_gap;           // the stream cannot continue. The next barrier tells why
     bool is_copy; // the mirror has come from a file or a state transfer, and has not opened yet
     bool avoids_transfers; // the last copy was wrong, and the other gateways may have the same
+    bool lacks_level;      // see syncer_lacks_level()
     struct verifier *verifier;
     struct stream *stream;
     struct scan *scan;
@@ -247,6 +249,8 @@ static void use_answer(struct syncer *syncer) {
     if (keyspace->cluster_uid != 0 && keyspace->cluster_uid != origin.cluster_uid) {
         keyspace_set_cluster_uid(keyspace, origin.cluster_uid);
         lose_mirror(syncer, SYNCER_OTHER_CLUSTER);
+    } else if (syncer->lacks_level) {
+        report_and_retry(syncer, WIRE_BAD_REQUEST);
     } else if (syncer->has_gap) {
         lose_mirror(syncer, SYNCER_BEHIND);
     } else if (had.cluster_uid != 0 && had.rights != origin.rights) {
@@ -262,9 +266,16 @@ static void use_answer(struct syncer *syncer) {
     try_opening(syncer);
 }
 
+// At the lowest levels, the cluster refuses the barrier itself.
+static bool shows_low_level(const struct keyspace *keyspace, uint16_t status) {
+    if (status != WIRE_OK) return status == WIRE_BAD_REQUEST;
+    return keyspace->barrier.level < FEATURE_LEVEL_OLDEST_SERVED;
+}
+
 static void on_answer(void *context, uint16_t status) {
     struct syncer *syncer = context;
     syncer->asking = false;
+    syncer->lacks_level = shows_low_level(syncer->keyspace, status);
     if (syncer->phase == STOPPED) return;
     if (status != WIRE_OK)
         report_and_retry(syncer, status);
@@ -323,6 +334,10 @@ void syncer_tick(struct syncer *syncer) {
 
 struct origin syncer_origin(const struct syncer *syncer) {
     return syncer->content.origin;
+}
+
+bool syncer_lacks_level(const struct syncer *syncer) {
+    return syncer->lacks_level;
 }
 
 void syncer_stop(struct syncer *syncer) {

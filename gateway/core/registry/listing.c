@@ -11,12 +11,8 @@
 #define LEAVE_NS   (20 * MS_NS)     // for its protocols to end what the lease stands for
 #define DENIED_NS  (60 * SECOND_NS) // until it asks again. Each denial is in the audit log
 
-static bool is_too_old(const struct keyspace *keyspace) {
-    return keyspace->barrier.level < FEATURE_SHARED_KEYS;
-}
-
 static bool may_try(const struct keyspace *keyspace) { // to register
-    return !is_too_old(keyspace) && upstream_may(keyspace->own, WIRE_MAY_READ, (struct range){0});
+    return upstream_may(keyspace->own, WIRE_MAY_READ, (struct range){0});
 }
 
 enum registry_membership registry_membership(const struct registrar *registrar) {
@@ -251,7 +247,7 @@ static void leave(struct registrar *registrar, uint64_t now_ns) {
 // ---------------------------------------------------------------- work
 
 static void log_barred(struct registrar *registrar) {
-    if (registrar->listing.has_logged_barred || is_too_old(registrar->keyspace)) return;
+    if (registrar->listing.has_logged_barred) return;
     registrar->listing.has_logged_barred = true;
     log_line(LEVEL_WARNING,
              "the gateway may read only a part of its prefix, so it cannot register, and works as "

@@ -39,7 +39,7 @@ void registry_free(struct registrar *registrar);           // after cluster_clos
 // ---------------------------------------------------------------- this gateway
 
 enum registry_membership {
-    REGISTRY_BARRED,  // the cluster is too old, or the identity may not register
+    REGISTRY_BARRED,  // the identity may not register
     REGISTRY_NO_ROOM, // the cluster or its quota is full
     REGISTRY_JOINING, // the gateway has no entry, or cannot be sure of that
     REGISTRY_LISTED,

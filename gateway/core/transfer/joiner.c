@@ -258,8 +258,7 @@ static void fetch(void *context, syncer_transfer_fn done, void *done_context) {
     struct joiner *joiner = context;
     struct upstream *upstream = joiner->keyspace->own;
     g_assert(joiner->step == RESTS);
-    if (joiner->keyspace->barrier.level < FEATURE_SHARED_KEYS ||
-        !upstream_may(upstream, WIRE_MAY_READ, (struct range){0})) {
+    if (!upstream_may(upstream, WIRE_MAY_READ, (struct range){0})) {
         done(done_context, (struct image_content){0});
         return;
     }

@@ -97,7 +97,7 @@ void store_publish(struct key_store *store, struct bytes channel, struct bytes t
     store_require(store, WIRE_MAY_WRITE, channel);
     if (channel.length > MESSAGE_CHANNEL_BYTES) store_fail(store, STORE_NAME_TOO_LONG);
     if (channel.length + text.length > MESSAGE_BYTES_MAX) store_fail(store, STORE_VALUE_TOO_LARGE);
-    if (messages->len >= store_steps_max(store) || store->totals.bytes > STORE_CHANGE_BYTES)
+    if (messages->len >= WIRE_LONG_STEPS_MAX || store->totals.bytes > STORE_CHANGE_BYTES)
         store_fail(store, STORE_TOO_MANY_CHANGES);
     if (store->failure != STORE_GOOD) return;
     GBytes *encoded = message_encode((struct message){channel, text});

@@ -65,11 +65,6 @@ void key_token(struct run *run) {
         run_refuse_arity(run);
         return;
     }
-    if (!store_has_tokens(run->store)) {
-        reply_error(run->reply, "ERR fencing tokens need feature level 11. Upgrade all nodes; "
-                                "`conclave upgrade status` shows them");
-        return;
-    }
     const struct key_slot *slot = run_read(run, run->args[1]);
     bool is_held = slot->now.exists;
     if (is_held && run->count == 3 && slot->now.type == TYPE_STRING) {

@@ -135,7 +135,7 @@ void run_refuse_failure(struct run *run, enum store_failure failure) {
         [STORE_TOO_MANY_CHANGES] =
             {COUNT_REDIS_OVERSIZED,
              "ERR a command, script or transaction that writes can have 8 MiB, and 8192 reads and "
-             "writes of keys together (1024 below feature level 13). Split it"},
+             "writes of keys together. Split it"},
         [STORE_LOCK_DELAY] = {COUNT_REDIS_UNAVAILABLE,
                               "TRYAGAIN the cluster has been restored with a lock-delay. Until "
                               "that ends, no new value can have a condition or a TTL"},

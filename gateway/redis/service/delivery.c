@@ -55,7 +55,7 @@ void delivery_write(struct redis_session *session, const struct topic *topic, en
     flow_account(&session->flow);
 }
 
-// A native client or an older gateway can write a message for one of Sentinel's channels.
+// A native client can write a message for one of Sentinel's channels.
 static void write_message(struct redis_session *session, const struct topic *topic,
                           enum topic_kind kind, GBytes *encoded) {
     struct message message = message_decode(encoded);

@@ -237,7 +237,6 @@ static void log_in(struct zk_greeting *greeting) {
 
 void zk_greet(struct zk_client *client) {
     const struct zk_request *request = zk_head(client);
-    const struct keyspace *keyspace = client->zookeeper->keyspace;
     struct zk_greeting *greeting = g_new0(struct zk_greeting, 1);
     greeting->client = client;
     client->pipeline.is_busy = true;
@@ -245,8 +244,6 @@ void zk_greet(struct zk_client *client) {
         metrics[COUNT_ZOOKEEPER_MALFORMED] += request->form == ZK_WELL_FORMED;
         zk_end(client);
         finish(greeting);
-    } else if (keyspace_has_leader(keyspace) && keyspace->barrier.level < FEATURE_SHARED_KEYS) {
-        refuse(greeting, "the cluster's feature level is too low. Upgrade its nodes");
     } else if (client->flow.connection == NULL || !zk_can_serve(client->zookeeper)) {
         refuse(greeting, NULL);
     } else {

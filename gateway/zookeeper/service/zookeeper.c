@@ -6,8 +6,7 @@
 
 bool zk_can_serve(const struct zookeeper *zookeeper) {
     const struct keyspace *keyspace = zookeeper->keyspace;
-    return mirror_state(keyspace->mirror)->open && keyspace_has_leader(keyspace) &&
-           keyspace->barrier.level >= FEATURE_SHARED_KEYS;
+    return mirror_state(keyspace->mirror)->open && keyspace_has_leader(keyspace);
 }
 
 int64_t zk_last_zxid(const struct zookeeper *zookeeper) {

@@ -333,7 +333,7 @@ static enum zk_error run_operations(struct zk_writer *writer, struct bytes opera
         zk_write_result(writer->reply, next.type == ZK_CREATE_CONTAINER ? ZK_CREATE_2 : next.type);
         enum zk_error error = run_operation(writer, &next);
         const struct store_totals *totals = &writer->view.store->totals;
-        if (totals->guards + totals->actions > store_steps_max(writer->view.store) ||
+        if (totals->guards + totals->actions > WIRE_LONG_STEPS_MAX ||
             writer->acl_parts > ZK_REQUEST_PARTS_MAX)
             store_fail(writer->view.store, STORE_TOO_MANY_CHANGES);
         if (error != ZK_OK || writer->view.store->failure != STORE_GOOD) return error;

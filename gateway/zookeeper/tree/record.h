@@ -110,7 +110,7 @@ struct zk_session_record {       // every identity can read it
     uint64_t connection;         // a random id of the connection that has the session
     uint64_t safe_timeout_ms;    // at most four fifths of its lease's TTL
     uint8_t hash[ZK_HASH_BYTES]; // the SHA-256 of its password
-    // Gateways of 0.7.0 neither read nor write this. They use `safe_timeout_ms` as the timeout.
+    // Stored records can end before this field. `safe_timeout_ms` is then the timeout.
     uint64_t timeout_ms;
 };
 static_assert(sizeof(struct zk_session_record) == 56, "no padding");

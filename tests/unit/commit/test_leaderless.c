@@ -1,4 +1,4 @@
-// What a gateway stops doing when no leader answers.
+// What a gateway does when no leader answers.
 #include "../mirror/filling.h"
 #include "commit/backlog.h"
 #include "commit/job.h"
@@ -40,7 +40,7 @@ static int set_up(void **state) {
                                  .timeout_ns = 10 * SECOND_NS,
                                  .now_ns = now_ns,
                                  .pacing_secret = SECRET,
-                                 .barrier = {.cluster_uid = 1, .level = FEATURE_PACED_FRAMES}};
+                                 .barrier = {.cluster_uid = 1}};
     own = (struct upstream){&keyspace, .requests_per_s = 1}; // one commit at a time
     clock_ns = 1;
     sent = timed_out = 0;
@@ -60,21 +60,19 @@ static void lose_leader(void) {
     assert_false(keyspace_has_leader(&keyspace));
 }
 
-// Older nodes may have taken the cluster's place, and would drop the frames.
-static void the_pacing_secret_is_not_sent(void **state) {
+// The next leader must not apply the quota again.
+static void the_pacing_secret_is_still_sent(void **state) {
     struct upstream user = {&keyspace, .share = share_open("user")};
+    lose_leader();
+    marked = SECRET;
+    upstream_flush(&user);
+    assert_int_equal(marked, 0);
     share_set_quotas(user.share, (struct share_quotas){.requests_per_s = 1});
     struct upstream *both[] = {&own, &user};
     for (size_t i = 0; i < G_N_ELEMENTS(both); i++) {
         marked = 0;
         upstream_flush(both[i]);
         assert_int_equal(marked, SECRET);
-    }
-    lose_leader();
-    for (size_t i = 0; i < G_N_ELEMENTS(both); i++) {
-        marked = SECRET;
-        upstream_flush(both[i]);
-        assert_int_equal(marked, 0);
     }
     share_close(user.share);
 }
@@ -110,7 +108,7 @@ static void commits_that_wait_for_the_quota_fail_together(void **state) {
 
 SUITE(commit_leaderless) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_pacing_secret_is_not_sent, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_pacing_secret_is_still_sent, set_up, tear_down),
         cmocka_unit_test_setup_teardown(commits_that_wait_for_the_quota_fail_together, set_up,
                                         tear_down),
     };

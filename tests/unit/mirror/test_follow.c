@@ -1,4 +1,5 @@
-// A gateway that starts over must stop reading large values: they would delay the new load.
+// A gateway that starts over must stop reading large values: they would delay the new load. And it
+// must not load the keys of a cluster whose level is too low.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +8,9 @@
 
 #include "follow/follow_internal.h"
 #include "follow/scan.h"
+#include "follow/syncer.h"
 #include "harness.h"
+#include "mirror/work.h"
 #include "suite.h"
 
 #define PARTS 1000u
@@ -44,6 +47,13 @@ static int tear_down(void **state) {
     return 0;
 }
 
+static void on_put(void *context, struct conclave_result *result, uint16_t detail) {
+    struct outcome *put = context;
+    assert_int_equal(result->status, CONCLAVE_OK);
+    put->result.index = result->revision;
+    put->told++;
+}
+
 // Returns the revision.
 static uint64_t put_large(void) {
     static uint8_t value[PARTS * WIRE_VALUE_MAX];
@@ -53,9 +63,11 @@ static uint64_t put_large(void) {
                                        .value = value,
                                        .value_length = sizeof value};
     struct outcome put = {0};
-    assert_int_equal(engine_commit(h->engine, h->now_ns, &step, 1, outcome_done, &put), WIRE_OK);
+    g_autofree struct key_task *memory = g_malloc(engine_task_bytes());
+    const struct engine_transaction transaction = {&step, 1, .needs_no_results = true};
+    const struct engine_task task = {memory, on_put, &put};
+    assert_int_equal(engine_transact(h->engine, h->now_ns, &transaction, &task), WIRE_OK);
     assert_true(harness_until(h, &put.told, 10 * SECOND));
-    assert_int_equal(put.result.status, WIRE_OK);
     return put.result.index;
 }
 
@@ -86,10 +98,79 @@ static void a_closed_stream_reads_no_further(void **state) {
     expect_few_parts();
 }
 
+// ---------------------------------------------------------------- clusters at a low level
+
+static struct syncer *syncer;
+static struct wire_barrier low; // what such a cluster answers. Without a cluster UID, it refuses
+
+static bool answer_low(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
+                       struct wire_reply *reply) {
+    if (request->op != WIRE_OP_BARRIER || node != fake->leader) return false;
+    if (low.cluster_uid != 0) {
+        reply->index = fake_revision(fake);
+        reply->value_length = sizeof low;
+        fake_send(fake, node, CLIENT_ADDRESS, WIRE_REPLY, reply, sizeof *reply, &low, sizeof low);
+        reply->sequence = 0; // so the engine ignores the fake's own reply, which has no value
+    }
+    reply->status = WIRE_BAD_REQUEST;
+    return true;
+}
+
+static void ignore_news(void *context, enum syncer_news news, uint16_t status) {}
+
+static int start_syncer(void **state) {
+    set_up(state);
+    syncer = syncer_create(&keyspace, (struct image_content){0}, (struct syncer_source){0},
+                           ignore_news, NULL);
+    return 0;
+}
+
+static int stop_syncer(void **state) {
+    syncer_stop(syncer);
+    engine_close(h->engine);
+    upstream_flush(&upstream);
+    syncer_free(syncer);
+    return tear_down(state);
+}
+
+static void run_and_expect_waiting(bool waits) {
+    for (int tick = 0; tick < 100; tick++) {
+        syncer_tick(syncer);
+        mirror_work(keyspace.mirror);
+        upstream_flush(&upstream);
+        harness_run(h, SYNCER_TICK_NS);
+    }
+    assert_int_equal(mirror_state(keyspace.mirror)->open, !waits);
+    assert_int_equal(syncer_lacks_level(syncer), waits);
+}
+
+static void the_mirror_opens_only_when_the_level_has_risen(void **state) {
+    const struct wire_barrier answers[] = {
+        {0}, {.cluster_uid = 1}, {.cluster_uid = 1, .level = FEATURE_LEVEL_OLDEST_SERVED - 1}};
+    h->fake.before = answer_low;
+    for (size_t i = 0; i < G_N_ELEMENTS(answers); i++) {
+        low = answers[i];
+        run_and_expect_waiting(true);
+    }
+    low.level = FEATURE_LEVEL_OLDEST_SERVED;
+    run_and_expect_waiting(false);
+}
+
+static void a_restore_to_a_low_level_closes_the_mirror(void **state) {
+    run_and_expect_waiting(false);
+    low = (struct wire_barrier){.cluster_uid = 2, .level = FEATURE_LEVEL_OLDEST_SERVED - 1};
+    h->fake.before = answer_low;
+    run_and_expect_waiting(true);
+}
+
 SUITE(mirror_follow) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_abandoned_scan_reads_no_further, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_closed_stream_reads_no_further, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_mirror_opens_only_when_the_level_has_risen,
+                                        start_syncer, stop_syncer),
+        cmocka_unit_test_setup_teardown(a_restore_to_a_low_level_closes_the_mirror, start_syncer,
+                                        stop_syncer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -82,11 +82,8 @@ static void expect_success(void *context, uint16_t status) {
 
 static void answer_barrier(uint64_t term, int64_t cluster_ns) {
     struct upstream_wait wait = {expect_success};
-    answer = (struct wire_barrier){.touched = revision,
-                                   .cluster_uid = 1,
-                                   .term = term,
-                                   .time_ns = (uint64_t)cluster_ns,
-                                   .level = FEATURE_SHARED_KEYS};
+    answer = (struct wire_barrier){
+        .touched = revision, .cluster_uid = 1, .term = term, .time_ns = (uint64_t)cluster_ns};
     clock_ns++;
     upstream_await_barrier(&own, &wait);
     upstream_flush(&own);
