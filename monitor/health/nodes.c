@@ -283,9 +283,8 @@ static void check_member(struct checker *checker, uint16_t id) {
     else
         checker_emit(checker, HEALTH_UNCHECKED, id, "Node %u (%s) was not checked%s: %s.", id,
                      endpoint, seen != NULL ? ", but its leader says that it works" : "",
-                     node != NULL && node->failure != NULL
-                         ? node->failure
-                         : "it cannot be reached from here, or it runs release 0.1.0");
+                     node != NULL && node->failure != NULL ? node->failure
+                                                           : "it cannot be reached from here");
 }
 
 // Without a table of members, only their number is known.

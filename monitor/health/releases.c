@@ -3,19 +3,11 @@
 #include "checker.h"
 #include "feature_levels.h"
 
-#define LAST_LEVEL_OF_0_1 ((uint32_t)FEATURE_WHOLE_QUOTAS)
-
 const char *health_release_text(struct wire_release release, char text[HEALTH_RELEASE_BYTES]) {
-    if (release.level_newest == 0) release = (struct wire_release){.minor = 1};
+    if (release.level_newest == 0) release = (struct wire_release){.minor = 1}; // it sends zeros
     (void)snprintf(text, HEALTH_RELEASE_BYTES, "%u.%u.%u", release.major, release.minor,
                    release.patch);
     return text;
-}
-
-// Release 0.1.0 does not say it. Its first programs do not even have an id of their disk.
-static uint32_t newest_level(const struct wire_report *report) {
-    if (report->release.level_newest != 0) return report->release.level_newest;
-    return report->health.disk != 0 ? LAST_LEVEL_OF_0_1 : 0;
 }
 
 void check_old_releases(struct checker *checker) {
@@ -23,15 +15,36 @@ void check_old_releases(struct checker *checker) {
     char text[HEALTH_RELEASE_BYTES];
     EACH_NODE(checker->group, node) {
         if (leader == NULL || !health_has_answered(node) ||
-            node->report.status.cluster != leader->report.status.cluster ||
-            newest_level(&node->report) >= leader->report.health.level)
+            node->report.status.cluster != leader->report.status.cluster)
             continue;
-        checker_emit(
-            checker, HEALTH_RELEASE_TOO_OLD, node->id,
-            "Node %u runs release %s, which is too old for the cluster's feature level %u: "
-            "install the release that the other nodes run.",
-            node->id, health_release_text(node->report.release, text), leader->report.health.level);
+        uint32_t supported = node->report.release.level_newest, level = leader->report.health.level;
+        health_release_text(node->report.release, text);
+        if (supported < level)
+            checker_emit(
+                checker, HEALTH_RELEASE_TOO_OLD, node->id,
+                "Node %u runs release %s, which is too old for the cluster's feature level %u: "
+                "install the release that the other nodes run.",
+                node->id, text, level);
+        else if (supported < FEATURE_LEVEL_OLDEST_SERVED)
+            checker_emit(checker, HEALTH_RELEASE_TOO_OLD, node->id,
+                         "Node %u runs release %s, which this release cannot work with: upgrade "
+                         "all nodes to 0.8.0 first, or stop them all and upgrade them together.",
+                         node->id, text);
     }
+}
+
+static void report_hold(struct checker *checker, uint32_t level) {
+    if (level < FEATURE_LEVEL_OLDEST_SERVED)
+        checker_emit(checker, HEALTH_LEVEL_HELD, 0,
+                     "The feature level is held at %u, but this release needs %u, and raises it "
+                     "when one of its nodes leads. Upgrade the nodes before clients and gateways.",
+                     level, FEATURE_LEVEL_OLDEST_SERVED);
+    else
+        checker_emit(
+            checker, HEALTH_LEVEL_HELD, 0,
+            "The feature level is held at %u, so you can still go back to the old release. "
+            "To keep the new one, run 'conclave upgrade confirm'.",
+            level);
 }
 
 void check_upgrade(struct checker *checker) {
@@ -53,10 +66,5 @@ void check_upgrade(struct checker *checker) {
             checker, HEALTH_RELEASES_DIFFER, 0,
             "Node %u runs release %s, and node %u runs %s: finish the upgrade, or go back.",
             first->id, one, other->id, two);
-    if (holder != NULL)
-        checker_emit(
-            checker, HEALTH_LEVEL_HELD, 0,
-            "The feature level is held at %u, so you can still go back to the old release. "
-            "To keep the new one, run 'conclave upgrade confirm'.",
-            holder->report.health.level);
+    if (holder != NULL) report_hold(checker, holder->report.health.level);
 }

@@ -101,8 +101,8 @@ void check_tables(struct checker *checker) {
         if (table != WIRE_FILL_WATCHES) check_table(checker, newest, table, refusing);
     if (newest == NULL && health_find_led(checker->group))
         checker_emit(checker, HEALTH_UNCHECKED, 0,
-                     "How full the tables are was not checked: the nodes run release 0.1.0, or do "
-                     "not accept this identity.");
+                     "How full the tables are was not checked: the nodes do not accept this "
+                     "identity.");
 }
 
 // ---------------------------------------------------------------- links

@@ -45,8 +45,8 @@ static bool depends_on_configured_nodes(const struct health_node *node) {
 static void compare_settings(struct checker *checker, const struct health_node *a,
                              const struct health_node *b) {
     static const char nodes[] = "[cluster] nodes = ";
-    bool has_table =
-        checker->group->members.version != 0 || a->report.health.level >= FEATURE_MEMBERS;
+    bool has_table = checker->group->members.version != 0 ||
+                     a->report.health.level >= FEATURE_LEVEL_OLDEST_SERVED;
     bool nodes_count =
         !has_table || depends_on_configured_nodes(a) || depends_on_configured_nodes(b);
     for (const char *at = a->settings; at; at = strchr(at, '\n'), at = at ? at + 1 : NULL)

@@ -47,8 +47,9 @@ static int set_up(void **state) {
                        .applied = 100,
                        .durable = 100,
                        .role = id == 1 ? WIRE_ROLE_LEADER : WIRE_ROLE_FOLLOWER},
-            .health = {.disk = id, .level = 9},
-            .release = {.minor = 2, .level_newest = 9},
+            .health = {.disk = id, .level = FEATURE_LEVEL_NEWEST},
+            .release = {.minor = 9, .level_newest = FEATURE_LEVEL_NEWEST},
+            .last_backup_s = WALL_S,
             .members = table};
     }
     return 0;
@@ -80,8 +81,7 @@ static void a_node_that_stops_reporting_is_stalled(void **state) {
 }
 
 static void a_cluster_that_could_know_of_a_backup_says_that_it_has_none(void **state) {
-    for (uint16_t id = 1; id <= 3; id++)
-        member(id)->report.release.level_newest = FEATURE_BACKUP_DATE;
+    for (uint16_t id = 1; id <= 3; id++) member(id)->report.last_backup_s = 0;
     member(1)->report.health.level = FEATURE_BACKUP_DATE - 1;
     expect_findings("", true);
     member(1)->report.health.level = FEATURE_BACKUP_DATE;
@@ -212,10 +212,43 @@ static void only_its_own_lag_makes_a_node_unready(void **state) {
 static void a_cause_hides_its_effects(void **state) {
     member(3)->report.status.leader = 0;
     member(1)->report.followers[2].progress.state = WIRE_PROGRESS_SILENT;
-    member(3)->report.release.level_newest = 8;
+    member(3)->report.release.level_newest = FEATURE_LEVEL_NEWEST - 1;
     member(3)->report.release.flags = WIRE_RELEASE_HOLDS; // in vain: the level has risen
-    member(3)->report.health.level = 8;
+    member(3)->report.health.level = FEATURE_LEVEL_NEWEST - 1;
     expect_findings("problem release_too_old 3;", true);
+}
+
+static void add_text(void *texts, const struct health_finding *finding) {
+    strcat(texts, finding->sentence);
+}
+
+static void expect_sentence(const char *part) {
+    char texts[1000] = "";
+    health_evaluate(&picture.cluster, add_text, texts);
+    if (strstr(texts, part) == NULL) fail_msg("'%s' is not in '%s'", part, texts);
+}
+
+static void set_level(uint32_t level) {
+    for (uint16_t id = 1; id <= 3; id++) member(id)->report.health.level = level;
+}
+
+static void only_a_hold_at_a_served_level_keeps_the_way_back(void **state) {
+    member(3)->report.release.flags = WIRE_RELEASE_HOLDS;
+    set_level(FEATURE_LEVEL_OLDEST_SERVED);
+    expect_findings("note level_held 0;", true);
+    expect_sentence("held at 14, so you can still go back");
+    set_level(FEATURE_LEVEL_OLDEST_SERVED - 1);
+    expect_findings("note level_held 0;", true);
+    expect_sentence("held at 13, but this release needs 14");
+}
+
+static void a_release_without_a_served_level_is_too_old_at_any_level(void **state) {
+    set_level(FEATURE_LEVEL_OLDEST_SERVED - 1);
+    member(3)->report.release.level_newest = FEATURE_LEVEL_OLDEST_SERVED;
+    expect_findings("", true);
+    member(3)->report.release.level_newest = FEATURE_LEVEL_OLDEST_SERVED - 1;
+    expect_findings("problem release_too_old 3;", true);
+    expect_sentence("upgrade all nodes to 0.8.0 first");
 }
 
 static void contradictions_stop_all_nodes(void **state) {
@@ -308,7 +341,7 @@ static void only_the_stranger_is_blamed_for_its_authority(void **state) {
     expect_findings("warning other_authority 3;", true);
     member(3)->report.trust.trusted = old | new; // as during a rotation
     expect_findings("", true);
-    member(3)->report.trust = member(1)->report.trust = (struct wire_trust){0}; // release 0.6.0
+    member(3)->report.trust = member(1)->report.trust = (struct wire_trust){0}; // not known
     expect_findings("", true);
 }
 
@@ -513,6 +546,8 @@ SUITE(monitor_health) {
         cmocka_unit_test_setup(learners_and_second_endpoints_do_not_count, set_up),
         cmocka_unit_test_setup(five_voters_can_do_without_two, set_up),
         cmocka_unit_test_setup(a_cause_hides_its_effects, set_up),
+        cmocka_unit_test_setup(only_a_hold_at_a_served_level_keeps_the_way_back, set_up),
+        cmocka_unit_test_setup(a_release_without_a_served_level_is_too_old_at_any_level, set_up),
         cmocka_unit_test_setup(contradictions_stop_all_nodes, set_up),
         cmocka_unit_test_setup(tables_warn_before_they_refuse, set_up),
         cmocka_unit_test_setup(the_records_of_large_values_are_a_table_that_older_nodes_lack,
