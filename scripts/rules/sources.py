@@ -1,4 +1,4 @@
-"""Rules on the text of the sources: lengths, the headers of libraries, replaced calls, and who may print."""
+"""Rules on the text of the sources: lengths, the headers of libraries, old features, and who may print."""
 import re
 import subprocess
 
@@ -9,6 +9,7 @@ FILE_LINES, FUNCTION_LINES, COLUMNS = 1000, 70, 100
 COLUMNS_SINCE = "1d3f1e13cb68"  # release 0.6.0; its files may keep their longer comments
 PURE_HEADERS = "assert|limits|stdbool|stddef|stdint|string|xxhash"
 COMPAT_HEADER = "include/conclave/compat.h"
+LEVELS_HEADER = "protocol/wire/feature_levels.h"
 PRINTS = (
     r"\b(?:stderr|stdout|STD(?:ERR|OUT)_FILENO)\b|\b(?:v?d?printf|puts|putchar|perror|v?syslog|g_print\w*)\("
     r"|<err\.h>"  # warn() and err() by their header, because a file may have a function of that name
@@ -49,6 +50,16 @@ def replaced_calls(tree):
     pattern = rf'(?<!enum )\bconclave_(?:{names})(?:_v\d)?\b|\b_(?:start|function)\(\s*"(?:{names})(?:_v\d)?"'
     paths = tree.files("c", "other", "python", check="replaced-calls")
     return lines_with(tree, paths, pattern, f"call its successor, which {COMPAT_HEADER} names")
+
+
+def old_features(tree):
+    """Levels below the oldest served one are only replayed, so no other code depends on them."""
+    header = tree.text(LEVELS_HEADER)
+    oldest = int(re.search(r"#define FEATURE_LEVEL_OLDEST_SERVED +(\d+)", header)[1])
+    levels = re.findall(r"^ +(FEATURE_\w+) =\s+(\d+)", header, re.M)
+    names = "|".join(name for name, level in levels if int(level) < oldest)
+    advice = f"every cluster that serves has level {oldest}, so delete the code for lower levels"
+    return lines_with(tree, tree.files("c", "table", check="old-features"), rf"\b(?:{names})\b", advice)
 
 
 def file_lengths(tree):

@@ -58,6 +58,17 @@ class Sources(CheckoutTest):
             self.refuses(sources.replaced_calls, path, bad, good)
         self.accepts(sources.replaced_calls, "client/compat/a.c", "conclave_put(c);")
 
+    def test_old_features(self):
+        self.write(sources.LEVELS_HEADER, (ROOT / sources.LEVELS_HEADER).read_text())
+        for path, bad, good in (
+            ("gateway/new/a.c", "if (level < FEATURE_PACKS) f();", "if (level < FEATURE_RANKS) f();"),
+            ("client/engine/a.h", "f(FEATURE_ORIGINAL);", "f(FEATURE_LEVEL_NEWEST); // not FEATURE_ORIGINAL"),
+            ("consensus/raft/a.c", "f(FEATURE_LEASE_RIGHTS);", "f(FEATURE_LEVEL_OLDEST_SERVED);"),  # on two lines
+            ("cli/a.def", "ROW(FEATURE_RAISE)", "ROW(FEATURE_RAISE_AGAIN)"),
+        ):
+            self.refuses(sources.old_features, path, bad, good)
+        self.accepts(sources.old_features, "consensus/machine/a.c", "f(FEATURE_PACKS);")
+
     def test_languages_of_scripts(self):
         for first, language in {"/bin/sh -e": "shell", "/usr/bin/env bash": "shell", "/bin/node": "other"}.items():
             self.write("new/program", f"#!{first}\n")
