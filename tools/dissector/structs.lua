@@ -125,17 +125,6 @@ end
 -- In messages of earlier releases, these structs end before one of these members.
 local ADDED = {wire_report = {trust = true, ahead_number = true}}
 
--- Released filters for members of a report that have moved or changed. They are hidden in the tree.
-local TRUST_WALL_S, TRUST_FLAGS = structs.field("trust.wall_s", "number", 4), structs.field("trust.flags", "number", 4)
-local BACKUP_AGE_MS, FIRST_LEVEL_WITH_SECONDS = structs.field("report.backup_age_ms", "number"), 14
-local function add_released_filters(tree, report)
-    local is_in_ms = report.release.level_newest < FIRST_LEVEL_WITH_SECONDS
-    local age_ms = is_in_ms and UInt64(report.backup_age_s, report.last_backup_s) or UInt64(report.backup_age_s) * 1000
-    tree:add(TRUST_WALL_S, UInt64(report.wall_s)):set_hidden()
-    tree:add(TRUST_FLAGS, report.risks % 2):set_hidden()
-    tree:add(BACKUP_AGE_MS, age_ms):set_hidden()
-end
-
 -- Shows the members of a struct, and returns their values by name. They also go into `values`, if that is given, so a
 -- fault does not lose them. The caller has already read a member `head`. special[NAME](range, member, values) replaces
 -- show_member().
@@ -156,7 +145,6 @@ function structs.show(span, tree, struct, special, values)
             values[name] = structs.show_member(tree, member, span:take(member.size, name))
         end
     end
-    if struct == "wire_report" and values.last_backup_s then add_released_filters(tree, values) end
     return values
 end
 
