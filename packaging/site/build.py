@@ -27,8 +27,8 @@ INDEX = "docs/README.md"
 METRICS = "protocol/wire/node_counters.def"  # a link to it leads to the list of all metrics
 WRITTEN = "conclave-site.json"  # in the site: what the next build may remove
 CODE_OR_LINK = re.compile(r"^ *(```+).*?^ *\1$|`[^`]+`|\]\((?!\w+:)([^)\s#]+)", re.M | re.S)
-# Material for MkDocs reads __search before its version 9. From then on it loads search_index.js, and reads __index.
-OFFLINE = """var __index = %s, __search = {index: Promise.resolve(__index)}
+# Material for MkDocs loads search_index.js, and reads __index.
+OFFLINE = """var __index = %s
 Worker = class extends Worker { constructor() { super(URL.createObjectURL(new Blob([%s]))) } }
 """
 

@@ -98,7 +98,7 @@ def python_reference(module: Any) -> Iterator[str]:
     if module.__name__ == "conclave":
         code = "".join(map(inspect.getsource, (module._values, module._connection, module._grants, module._steps)))
         yield "## Types in signatures"
-        yield fenced("python", "\n".join(re.findall(r"^\w+ = (?:Union|Literal|Callable)\[.*", code, re.M)))
+        yield fenced("python", "\n".join(re.findall(r"^\w+ = (?:(?:Literal|Callable)\[|.* \| ).*", code, re.M)))
 
 
 def references(root: Path, build: Path, scratch: Path) -> Iterator[tuple[str, str]]:

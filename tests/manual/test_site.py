@@ -166,7 +166,7 @@ class Content(unittest.TestCase):
             (main, "    lease: int  # 0: none\n\nclass Key(_Key):\n    created = 0  # a revision"),
             (main, "class InvalidArgument(Error, ValueError):"),
             (main, "Token.held: bool"),
-            (main, "Fence = Union[Token, Comparison]"),
+            (main, "Fence = Token | Comparison"),
             (main, "a call that holds the GIL, or"),
             (aio, "-> AsyncHold[Token]"),
             (txn, "succeeded: bool"),

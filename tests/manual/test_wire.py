@@ -121,7 +121,7 @@ class Open(WithNodes):
         self.assertIn(str(wire.name_hash(b"backup")), (PAGES / "../reference/semantics.md").read_text())
 
 
-@unittest.skipUnless(importlib.util.find_spec("OpenSSL"), "python3-openssl is missing: run ./scripts/setup")
+@unittest.skipUnless(importlib.util.find_spec("OpenSSL"), "pyOpenSSL is missing: run ./scripts/setup")
 class Secure(WithNodes):
     def test_a_fenced_write(self):
         self.cluster = self.enterContext(Cluster(1, SMALL, groups=2, secure=True))

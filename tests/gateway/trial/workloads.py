@@ -4,7 +4,7 @@ In a command or a path, {build} is the build, {clients} the folder of that name,
 tests/gateway/clients/install."""
 from typing import NamedTuple
 
-PYTHON = "/usr/bin/python3 {clients}/"
+PYTHON = "python3 {clients}/"
 JAVA = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn --class-path"
 REDISSON = JAVA + " {cache}/trial/java:{cache}/redisson/* RedissonLocks"
 CURATOR = JAVA + " {cache}/trial/java:{cache}/zookeeper/* CuratorLocks"

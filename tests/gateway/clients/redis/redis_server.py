@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Takes the place of redis-server for test suites that start their own servers.
 
 It starts $GATEWAY with a new prefix, so the server is empty and independent of others. The suites connect to a Unix
