@@ -6,7 +6,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../harness/lib.sh"
 . tests/gateway/clients/cache.sh
 
-INSTALL_ADVICE='./scripts/test --clients tries to install it'
+INSTALL_ADVICE='./scripts/test --step clients tries to install it'
 # Clients do not repeat a write that has timed out. So a busy processor or disk must not cause elections.
 export CLUSTER_PROFILE=wide-area TEST_DURABILITY=memory
 unset "${!ETCD@}"

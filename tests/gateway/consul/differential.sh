@@ -19,7 +19,7 @@ if [ ! -x "${1:-}/gateway/program/conclave-gateway" ]; then
 fi
 export CONSUL=$CACHE/consul/bin/consul CHECKPOINT_DISABLE=1
 if [ ! -x "$CONSUL" ]; then
-    echo "skipped: Consul is not installed; ./scripts/test --clients tries to install it"
+    echo "skipped: Consul is not installed; ./scripts/test --step clients tries to install it"
     exit 77
 fi
 exec "$here/../../harness/run.sh" "$1" "$here/differential.py" "${@:2}"

@@ -18,7 +18,7 @@ if [ ! -x "${1:-}/gateway/program/conclave-gateway" ]; then
     exit
 fi
 if ! command -v java > /dev/null || [ ! -d "$CACHE/zookeeper" ]; then
-    echo "skipped: ZooKeeper is not installed; ./scripts/test --clients tries to install it"
+    echo "skipped: ZooKeeper is not installed; ./scripts/test --step clients tries to install it"
     exit 77
 fi
 exec "$here/../../harness/run.sh" "$1" "$here/differential.py" "${@:2}"

@@ -20,7 +20,7 @@ CLUSTER_PROFILE=wide-area TEST_DURABILITY=memory
 HERE=$PWD/tests/gateway/clients/two_gateways BUILT=$CACHE/two_gateways
 
 # Each of these sets COMMAND.
-needs() { [ -e "$1" ] || skip "$1 is missing; ./scripts/test --clients tries to install it"; }
+needs() { [ -e "$1" ] || skip "$1 is missing; ./scripts/test --step clients tries to install it"; }
 with_go() { needs "$BUILT/$1" && COMMAND=("$BUILT/$1"); }
 with_python() { needs "$CACHE/$1/requirements.txt" && COMMAND=("$CACHE/$1/bin/python" -B "$HERE/$2"); } # ENVIRONMENT FILE
 with_php() {

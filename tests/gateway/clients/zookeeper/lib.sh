@@ -13,7 +13,7 @@ JAVA=(java -Xmx300m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData
 uses_zookeeper() { [ "${CLIENTS_SERVER:-}" = zookeeper ]; }
 needs_jars() { # LIBRARY
     needs_programs java javac
-    [ -f "$CACHE/$1/pom.xml" ] || skip "$1 is not installed; ./scripts/test --clients tries to install it"
+    [ -f "$CACHE/$1/pom.xml" ] || skip "$1 is not installed; ./scripts/test --step clients tries to install it"
 }
 
 # Starts no gateway. $CLUSTER_DIR/app gets the files of a client for TLS.

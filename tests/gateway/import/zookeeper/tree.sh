@@ -37,7 +37,7 @@ pzxid() { "$1" "('exists', '$2')" | sed 's/.*pzxid=//; s/)//'; } # old|new PATH
 
 if [ $# = 2 ]; then
     needs_programs java nft
-    [ -f "$CACHE/zookeeper/pom.xml" ] || skip "ZooKeeper is not installed; ./scripts/test --clients tries to install it"
+    [ -f "$CACHE/zookeeper/pom.xml" ] || skip "ZooKeeper is not installed; ./scripts/test --step clients tries to install it"
 fi
 cluster_begin "$1"
 zookeeper_gateway_start 1 $NEW_PORT new/ zk/
