@@ -41,7 +41,7 @@ RELEASED_WORDS = "bids?|birth|doors|founder|lives|loan|mend|patience|trains?|tur
 RELEASED = re.compile(
     r"\w*(?:bids_failed|bids_total|drop_birth|wait_birth|loans_(?:taken|failed|given|refused)|trains_(?:lost|refused)"
     r"|mends_(?:asked|answered|refused)|patience_us|redis_tally_failures|turns_yielded|wish_kib)\w*"
-    r"|CONCLAVE_TRAINS|CLUSTER_PATIENCE|--patience|--doors|--lives|extra-liar|uint64_t birth;"
+    r"|CONCLAVE_TRAINS|CLUSTER_PATIENCE|--patience|extra-liar|uint64_t birth;"
     rf"|(?:[\"'`.]|->|\] )(?:{RELEASED_WORDS})\b(?![ -]\w)|\b(?:trains|turn) = "
 )
 KEPT = {  # a word that these files must keep
@@ -53,7 +53,6 @@ KEPT = {  # a word that these files must keep
     "bid": ["tests/gateway/several/internal_keys.sh"],
     "doors": ["tests/bindings/released.sh"],  # a path in a released commit
     "witness": ["tests/upgrade/lib.sh"],  # the same
-    "lives": ["scripts/test"],  # the former name of an option
     "liars": ["tests/sim/sim_bft.c"],  # in a text that is part of each run's hash
 }
 PATTERN = re.compile("|".join(rf"\b({words})\b" for words in RETIRED))
