@@ -32,7 +32,10 @@ static void must_not_end(void *context, uint16_t status) {
 }
 
 static int set_up(void **state) {
-    h = harness_open(1);
+    struct engine_options options = harness_options();
+    options.allocate = malloc;
+    options.release = free;
+    h = harness_open_with(1, &options);
     h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = 65536};
     fake_open(&h->fake, 100);
     keyspace = (struct keyspace){mirror_create((struct bytes){0}, MIB), &upstream, SECOND, now_ns};
