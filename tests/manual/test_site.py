@@ -158,7 +158,7 @@ class Content(unittest.TestCase):
             ("conclave/kept", "<hr />\n<p>Conversions"),
         ):
             self.assertIn(part, article(f"api/include/{header}.h.html"))
-        self.assertIn("*revision and *version", text("api/include/conclave/compat.h.html"))
+        self.assertIn("*listed is their number, and *count", text("api/include/conclave.h.html"))
 
     def test_the_python_reference_has_fields_bases_and_types(self):
         main, aio, txn = (f"api/bindings/python/conclave/{name}.py.html" for name in ("__init__", "aio", "txn"))
