@@ -110,6 +110,16 @@ class Search(CheckoutTest):
     def test_each_run_has_a_new_seed(self):
         self.assertNotEqual(self.search("sim-raft --count 1"), self.search("sim-raft --count 1"))
 
+    def test_the_gate_has_fixed_seeds_below_those_of_a_search(self):
+        self.assertRegex(self.run_line("scripts/test --step simulation"), "(?s)^0: .*\n20 passed")
+        self.assertRegex(self.run_line("scripts/test --step trial"), "^0: ")
+        gate = (self.root / "build-ran").read_text()
+        self.assertIn("trial.py build --seconds 600 --seed 1 ", gate)
+        firsts = [*range(100000, 115000, 1000), *range(100000, 105000, 1000)]
+        self.assertEqual(re.findall(r"--seeds 1000 --from (\d+)", gate), list(map(str, firsts)))
+        self.search("sim-raft --count 1")
+        self.assertGreater(self.seed(), 115000)
+
     def test_it_goes_on_after_an_interruption(self):
         self.write("build-sim", "[ $2 = 1000 ] || { rm build-sim; kill -TERM 0; }")
         self.said = self.run_line("setsid --wait scripts/search sim-raft --count 1500")
