@@ -89,6 +89,34 @@ enum conclave_status live_lock(conclave_t *handle, const char *name, uint64_t le
     return conclave_grant_acquire(handle, name, &options, grant ? grant : &unwanted);
 }
 
+enum conclave_status live_share(conclave_t *handle, const char *name, uint64_t lease,
+                                struct conclave_grant *grant) {
+    const struct conclave_grant_options options = {.lease = lease, .kind = CONCLAVE_SHARED};
+    struct conclave_grant unwanted;
+    return conclave_grant_acquire(handle, name, &options, grant ? grant : &unwanted);
+}
+
+enum conclave_status live_try_token(conclave_t *handle, const char *name, uint64_t lease,
+                                    enum conclave_lock_mode mode, uint64_t *token) {
+    const struct conclave_request request = {.operation = CONCLAVE_OP_LOCK_ACQUIRE,
+                                             .mode = (uint16_t)mode,
+                                             .name = name,
+                                             .name_length = strlen(name),
+                                             .lease = lease};
+    struct live_outcome outcome = {CONCLAVE_QUEUED};
+    enum conclave_status status = conclave_call(handle, &request, live_note_outcome, &outcome);
+    if (status != CONCLAVE_OK) return status;
+    while (outcome.status == CONCLAVE_QUEUED) conclave_pump(handle, 1);
+    if (token) *token = outcome.token;
+    return outcome.status;
+}
+
+uint64_t live_counter(const conclave_t *handle, const char *name) {
+    uint32_t i = 0;
+    while (strcmp(conclave_client_counter_name(i), name) != 0) i++;
+    return conclave_client_counter(handle, i);
+}
+
 enum conclave_status live_put(conclave_t *handle, const char *name, const char *text) {
     return conclave_key_put(handle, name, strlen(name), text, strlen(text), NULL, NULL);
 }
@@ -100,6 +128,14 @@ enum conclave_status live_get_start(conclave_t *handle, const char *name, concla
 
 void live_note_status(void *context, const struct conclave_result *result) {
     *(enum conclave_status *)context = result->status;
+}
+
+void live_note_outcome(void *context, const struct conclave_result *result) {
+    struct live_outcome *outcome = context;
+    outcome->token = result->token;
+    outcome->count = result->count;
+    outcome->grant = result->grant;
+    outcome->status = result->status;
 }
 
 void live_expect(enum conclave_status status, enum conclave_status expected, const char *what,

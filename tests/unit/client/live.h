@@ -26,11 +26,29 @@ uint64_t live_lease(conclave_t *handle, uint64_t ttl_ms);
 // Acquires an exclusive lock. `grant` may be NULL.
 enum conclave_status live_lock(conclave_t *handle, const char *name, uint64_t lease,
                                uint64_t wait_ms, struct conclave_grant *grant);
+// The same for a shared lock, without waiting.
+enum conclave_status live_share(conclave_t *handle, const char *name, uint64_t lease,
+                                struct conclave_grant *grant);
+// Tries an acquire of conclave_call(), which has no grant and allows re-entry. `token` may be NULL.
+// With CONCLAVE_WOULD_BLOCK, *token is a holder's.
+enum conclave_status live_try_token(conclave_t *handle, const char *name, uint64_t lease,
+                                    enum conclave_lock_mode mode, uint64_t *token);
+// The library's counter with this name.
+uint64_t live_counter(const conclave_t *handle, const char *name);
 enum conclave_status live_put(conclave_t *handle, const char *name, const char *text);
 enum conclave_status live_get_start(conclave_t *handle, const char *name, conclave_done_fn done,
                                     void *context);
 // A callback that stores the status in its context, an enum conclave_status.
 void live_note_status(void *context, const struct conclave_result *result);
+
+struct live_outcome {
+    _Atomic enum conclave_status status; // start with CONCLAVE_QUEUED. It is written last
+    uint64_t token;
+    uint64_t count;
+    struct conclave_grant grant;
+};
+// A callback whose context is a struct live_outcome.
+void live_note_outcome(void *context, const struct conclave_result *result);
 
 // Asserts the status, and prints the call if it is different.
 #define ok(call)           live_expect(call, CONCLAVE_OK, #call, __FILE__, __LINE__)

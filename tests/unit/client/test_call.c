@@ -16,9 +16,9 @@ static struct {
 } last;
 
 static void note_result(void *context, const struct conclave_result *result) {
-    bool key = result->keys && result->listed;
-    const char *name = key ? result->keys->name : result->name;
-    const char *value = key ? result->keys->value : result->value;
+    bool key = result->entries && result->listed;
+    const char *name = key ? result->entries->name : result->name;
+    const char *value = key ? result->entries->value : result->value;
     assert_ptr_equal(context, &last);
     last.told = true;
     last.result = *result;
@@ -57,10 +57,7 @@ static void keys_are_written_and_read(void **state) {
     ok(CALL(c, RANGE, .mode = CONCLAVE_RANGE_NAMES));
     assert_int_equal(last.result.count, 2);
     ok(CALL(c, DELETE, NAME("k/a"), .version = 1));
-    struct conclave_txn txn = {0};
-    conclave_txn_delete(&txn, "k/b");
-    is(CONCLAVE_BAD_REQUEST, CALL(c, TXN, .txn = &txn, .lease = 1));
-    ok(CALL(c, TXN, .txn = &txn));
+    ok(CALL(c, DELETE, NAME("k/b")));
     is(CONCLAVE_NOT_FOUND, CALL(c, GET, NAME("k/b"), .space = CONCLAVE_SPACE_KEY));
     ok(CALL(c, DECIDE, NAME("d"), VALUE("yes")));
     ok(CALL(c, GET, NAME("d"), .space = CONCLAVE_SPACE_DECISION));
@@ -71,10 +68,13 @@ static void keys_are_written_and_read(void **state) {
 
 static void the_handle_knows_the_locks_of_a_call(void **state) {
     conclave_t *c = live_open();
-    uint64_t lease = live_lease(c, 60000), other = live_lease(c, 60000), token = 0;
+    uint64_t lease = live_lease(c, 60000), other = live_lease(c, 60000);
     ok(CALL(c, LOCK_ACQUIRE, NAME("l"), .lease = lease));
-    assert_true(conclave_lock_held(c, "l", &token));
-    assert_int_equal(token, last.result.token);
+    uint64_t token = last.result.token;
+    assert_int_equal(conclave_lease_locks(c, lease), 1);
+    ok(CALL(c, LOCK_ACQUIRE, NAME("l"), .lease = lease)); // re-entry
+    assert_int_equal(last.result.token, token);
+    ok(CALL(c, RELEASE, NAME("l"), .token = token));
     is(CONCLAVE_WAIT_TIMEOUT, CALL(c, LOCK_ACQUIRE, NAME("l"), .lease = other, .wait_ms = 20));
     ok(CALL(c, CHECK, NAME("l"), .token = token));
     ok(CALL(c, HOLDERS, NAME("l")));
@@ -84,7 +84,7 @@ static void the_handle_knows_the_locks_of_a_call(void **state) {
     ok(CALL(c, PLACES, NAME("l")));
     assert_int_equal(last.result.listed, 1);
     ok(CALL(c, RELEASE, NAME("l"), .token = token));
-    assert_false(conclave_lock_held(c, "l", NULL));
+    assert_int_equal(conclave_lease_locks(c, lease), 0);
     ok(CALL(c, LOCK_ACQUIRE, NAME("s"), .lease = lease, .mode = CONCLAVE_LOCK_PERMIT, .count = 2));
     ok(CALL(c, LOCK_ACQUIRE, NAME("s"), .lease = other, .mode = CONCLAVE_LOCK_PERMIT, .count = 2));
     ok(CALL(c, FORCE_RELEASE, NAME("s")));
@@ -94,15 +94,16 @@ static void the_handle_knows_the_locks_of_a_call(void **state) {
 
 static void a_leader_is_elected(void **state) {
     conclave_t *c = live_open();
-    uint64_t lease = live_lease(c, 60000), token = 0;
+    uint64_t lease = live_lease(c, 60000);
     ok(CALL(c, CAMPAIGN, NAME("e"), VALUE("a"), .lease = lease, .mode = CONCLAVE_PRIORITY,
             .priority = 3));
-    assert_true(conclave_leading(c, "e", &token));
+    uint64_t token = last.result.token;
+    assert_int_equal(conclave_lease_locks(c, lease), 1);
     ok(CALL(c, PROCLAIM, NAME("e"), VALUE("b"), .token = token));
     ok(CALL(c, LEADER, NAME("e")));
     assert_string_equal(last.value, "b");
     ok(CALL(c, RELEASE, NAME("e"), .token = token, .space = CONCLAVE_SPACE_ELECTION));
-    assert_false(conclave_leading(c, "e", NULL));
+    assert_int_equal(conclave_lease_locks(c, lease), 0);
     conclave_close(c);
 }
 
@@ -139,6 +140,7 @@ static void bad_requests_are_not_started(void **state) {
     memset(text, 'x', sizeof text);
     const struct conclave_request bad[] = {
         {.operation = 0},
+        {.operation = 16},     // a transaction
         {.operation = 18},     // closes a session
         {.operation = 73},     // changes the members
         {.operation = 0x8003}, // only for the leader
@@ -153,7 +155,6 @@ static void bad_requests_are_not_started(void **state) {
         {.operation = CONCLAVE_OP_PUT, NAME("k"), .ttl_ms = 1},
         {.operation = CONCLAVE_OP_PUT, NAME("k"), .endpoint = 1},
         {.operation = CONCLAVE_OP_GET, NAME("k")},
-        {.operation = CONCLAVE_OP_TXN},
         {.operation = CONCLAVE_OP_PUT, NAME("k"), .space = CONCLAVE_SPACE_KEY},
         {.operation = CONCLAVE_OP_GET, NAME("k"), .mode = CONCLAVE_SPACE_KEY},
         {.operation = CONCLAVE_OP_LEASE_GRANT, .ttl_ms = 60000, VALUE("a note, as bytes")},

@@ -35,31 +35,32 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     return 0;
 }
 
-static conclave_t *hold_for_a_minute(const char *name) {
+static struct conclave_grant hold_for_a_minute(const char *name) {
     conclave_t *c = live_open();
-    ok(conclave_lock_acquire(c, name, live_lease(c, 60000), 0, NULL));
-    assert_true(conclave_lock_held(c, name, NULL));
-    return c;
+    struct conclave_grant grant;
+    ok(live_lock(c, name, live_lease(c, 60000), 0, &grant));
+    assert_true(conclave_grant_held(&grant));
+    return grant;
 }
 
 static void a_slow_clock_does_not_prolong_a_lease(void **state) {
-    conclave_t *c = hold_for_a_minute("slewed");
+    struct conclave_grant grant = hold_for_a_minute("slewed");
     passed_ns += 60000 * MS_NS;
     slewed_ns += 60000 * MS_NS / 12;
-    assert_false(conclave_lock_held(c, "slewed", NULL));
-    conclave_close(c);
+    assert_false(conclave_grant_held(&grant));
+    conclave_close(grant.handle);
 }
 
 static void suspended_time_counts(void **state) {
-    conclave_t *c = hold_for_a_minute("suspended");
+    struct conclave_grant grant = hold_for_a_minute("suspended");
     suspended_ns += 60000 * MS_NS;
-    assert_false(conclave_lock_held(c, "suspended", NULL));
-    conclave_close(c);
+    assert_false(conclave_grant_held(&grant));
+    conclave_close(grant.handle);
 }
 
 // poll() follows the slewed clock, and does not count suspended time.
 static void an_event_loop_wakes_in_time(void **state) {
-    conclave_t *c = hold_for_a_minute("long");
+    conclave_t *c = hold_for_a_minute("long").handle;
     assert_in_range(conclave_timeout_ms(c), 0, 1000);
     conclave_close(c);
 
@@ -96,7 +97,7 @@ static void begin_batch(conclave_t *c) {
 }
 
 static void a_late_operation_of_a_batch_has_its_whole_timeout(void **state) {
-    conclave_t *c = hold_for_a_minute("batch");
+    conclave_t *c = hold_for_a_minute("batch").handle;
     struct answer answer = {0};
     begin_batch(c);
     passed_ns += 10000 * MS_NS;
@@ -106,18 +107,37 @@ static void a_late_operation_of_a_batch_has_its_whole_timeout(void **state) {
     conclave_close(c);
 }
 
+static void let_lease_end_in_a_batch(conclave_t *c, uint64_t lease) {
+    passed_ns += (conclave_lease_remaining_ms(c, lease) - 500) * MS_NS;
+    begin_batch(c);
+    unticked_ns += 1000 * MS_NS; // a virtual machine was paused
+}
+
 // Only the cluster knows whether the work was protected.
 static void a_release_in_a_batch_notices_the_end_of_its_lease(void **state) {
     conclave_t *c = live_open();
     uint64_t lease = live_lease(c, 60000), token;
     struct answer answer = {0};
-    for (int i = 0; i < 2; i++) ok(conclave_lock_acquire(c, "twice", lease, 0, &token));
-    passed_ns += (conclave_lease_remaining_ms(c, lease) - 500) * MS_NS;
-    begin_batch(c);
-    unticked_ns += 1000 * MS_NS; // a virtual machine was paused
+    for (int i = 0; i < 2; i++)
+        ok(live_try_token(c, "twice", lease, CONCLAVE_LOCK_EXCLUSIVE, &token));
+    let_lease_end_in_a_batch(c, lease);
     ok(conclave_lock_release_start(c, "twice", token, note_answer, &answer));
     soon(c, answer.has_come);
     assert_true(answer.index != 0);
+    conclave_close(c);
+}
+
+// The lock has another reader in this handle, so the release does not reach the cluster.
+static void a_grant_in_a_batch_notices_the_end_of_its_lease(void **state) {
+    conclave_t *c = live_open();
+    uint64_t lease = live_lease(c, 60000);
+    struct conclave_grant grant;
+    struct answer answer = {0};
+    for (int i = 0; i < 2; i++) ok(live_share(c, "readers", lease, &grant));
+    let_lease_end_in_a_batch(c, lease);
+    ok(conclave_grant_release_start(&grant, note_answer, &answer));
+    soon(c, answer.has_come);
+    is(CONCLAVE_NOT_HOLDER, answer.status);
     conclave_close(c);
 }
 
@@ -176,6 +196,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(an_event_loop_wakes_in_time),
         cmocka_unit_test(a_late_operation_of_a_batch_has_its_whole_timeout),
         cmocka_unit_test(a_release_in_a_batch_notices_the_end_of_its_lease),
+        cmocka_unit_test(a_grant_in_a_batch_notices_the_end_of_its_lease),
         cmocka_unit_test(a_blocking_call_polls_only_where_it_pays), // last: the clocks stay slow
     };
     if (argc != 2) return 2;

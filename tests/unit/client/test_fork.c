@@ -30,36 +30,38 @@ static void must_succeed(pid_t process) {
 }
 
 static void write_and_read(conclave_t *c, const char *who) {
-    char name[32], room[CONCLAVE_ROOM_BYTES];
+    char name[32];
     for (uint32_t i = 0; i < 50; i++) {
-        struct conclave_key key;
+        const struct conclave_entry *key;
         (void)snprintf(name, sizeof name, "%s%u", who, i);
-        CHECK(conclave_put(c, name, who, 1, NULL, NULL, NULL) == CONCLAVE_OK);
-        CHECK(conclave_get(c, name, &key, room, sizeof room) == CONCLAVE_OK);
-        CHECK(memcmp(key.value, who, 1) == 0);
+        CHECK(live_put(c, name, who) == CONCLAVE_OK);
+        CHECK(conclave_key_get(c, name, strlen(name), 0, &key) == CONCLAVE_OK);
+        CHECK(strcmp(key->value, who) == 0);
+        conclave_free(key);
     }
 }
 
 static void a_child_process_has_its_own_session_and_no_leases(void **state) {
     conclave_t *c = live_open();
     struct conclave_lease_options options = {.ttl_ms = 5000, .on_lost = lost};
-    uint64_t lease = 0, token = 0;
+    uint64_t lease = 0;
+    struct conclave_grant grant;
     ok(conclave_lease_open(c, &options, &lease));
-    ok(conclave_lock_acquire(c, "forked", lease, 0, &token));
+    ok(live_lock(c, "forked", lease, 0, &grant));
     int fd = conclave_fd(c);
     pid_t children[3];
     for (uint32_t i = 0; i < 3; i++) {
         children[i] = fork();
         if (children[i] > 0) continue;
-        CHECK(!conclave_lock_held(c, "forked", NULL));
+        CHECK(!conclave_grant_held(&grant));
         CHECK(conclave_lease_remaining_ms(c, lease) == 0);
         CHECK(conclave_timeout_ms(c) == 0);
         write_and_read(c, (const char *[]){"a", "b", "c"}[i]);
         CHECK(lost_leases == 1 && conclave_fd(c) == fd);
-        CHECK(conclave_lock_acquire(c, "forked", lease, 0, NULL) == CONCLAVE_LEASE_EXPIRED);
+        CHECK(live_lock(c, "forked", lease, 0, NULL) == CONCLAVE_LEASE_EXPIRED);
         uint64_t own = 0;
         CHECK(conclave_lease_open(c, &options, &own) == CONCLAVE_OK);
-        CHECK(conclave_lock_acquire(c, "forked", own, 0, NULL) == CONCLAVE_WOULD_BLOCK);
+        CHECK(live_lock(c, "forked", own, 0, NULL) == CONCLAVE_WOULD_BLOCK);
         if (i == 0) { // a grandchild has the same rights
             pid_t grandchild = fork();
             if (grandchild == 0) {
@@ -77,8 +79,8 @@ static void a_child_process_has_its_own_session_and_no_leases(void **state) {
     for (uint32_t i = 0; i < 3; i++) must_succeed(children[i]);
     write_and_read(c, "q");
     assert_int_equal(lost_leases, 0);
-    assert_true(conclave_lock_held(c, "forked", NULL));
-    ok(conclave_lock_check(c, "forked", token, NULL));
+    assert_true(conclave_grant_held(&grant));
+    ok(conclave_lock_check(c, "forked", grant.token, NULL));
     conclave_close(c);
 }
 
@@ -126,17 +128,18 @@ static void a_child_acquires_nothing_for_its_parent(void **state) {
     pid_t child = fork();
     if (child == 0) {
         enum conclave_status one = CONCLAVE_QUEUED, all = CONCLAVE_QUEUED;
-        CHECK(conclave_lock_acquire_start(c, names[0], lease, 0, live_note_status, &one) == 0);
-        CHECK(conclave_lock_acquire_all_start(c, names + 1, 2, lease, 0, live_note_status, &all) ==
-              0);
+        struct conclave_grant_options options = {.lease = lease};
+        CHECK(conclave_grant_acquire_start(c, names[0], &options, live_note_status, &one) == 0);
+        options.more_names = names + 2;
+        options.more_count = 1;
+        CHECK(conclave_grant_acquire_start(c, names[1], &options, live_note_status, &all) == 0);
         CHECK(conclave_lease_forget(c, lease) == CONCLAVE_OK);
         while (one == CONCLAVE_QUEUED || all == CONCLAVE_QUEUED) conclave_pump(c, 10);
         CHECK(one == CONCLAVE_LEASE_EXPIRED && all == CONCLAVE_LEASE_EXPIRED);
         _exit(0);
     }
     must_succeed(child);
-    for (int i = 0; i < 2; i++)
-        ok(conclave_lock_acquire(c, names[i], live_lease(c, 600000), 0, NULL));
+    for (int i = 0; i < 3; i++) ok(live_lock(c, names[i], live_lease(c, 600000), 0, NULL));
     conclave_close(c);
 }
 
@@ -146,14 +149,14 @@ static void a_closed_lease_stays_lost_in_the_child(void **state) {
     const struct conclave_lease_options options = {.ttl_ms = 600000, .on_lost = lost};
     uint64_t lease = 0;
     ok(conclave_lease_open(c, &options, &lease));
-    ok(conclave_lock_acquire(c, "closed", lease, 0, NULL));
+    ok(live_lock(c, "closed", lease, 0, NULL));
     for (uint32_t rounds = 0; rounds < 2; rounds++) {
         pid_t child = fork();
         if (child == 0) {
             lost_leases = 0;
             if (rounds) conclave_pump(c, 0);
             CHECK(conclave_lease_close(c, lease) == CONCLAVE_OK);
-            CHECK(conclave_lock_acquire(c, "closed", lease, 0, NULL) == CONCLAVE_LEASE_EXPIRED);
+            CHECK(live_lock(c, "closed", lease, 0, NULL) == CONCLAVE_LEASE_EXPIRED);
             CHECK(lost_leases == rounds);
             CHECK(conclave_lease_forget(c, lease) == CONCLAVE_OK); // a handover stays possible
             CHECK(conclave_lease_adopt(c, lease, &options, NULL) == CONCLAVE_OK);

@@ -87,7 +87,7 @@ static void grants_under_one_lease_exclude_each_other(void **state) {
     struct conclave_grant first = TAKE("a"), second;
     is(CONCLAVE_WOULD_BLOCK, TRY("a"));
     is(CONCLAVE_WOULD_BLOCK, TRY("a", .kind = CONCLAVE_SHARED));
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(c, "a", lease, 0, NULL));
+    is(CONCLAVE_WOULD_BLOCK, live_try_token(c, "a", lease, CONCLAVE_LOCK_EXCLUSIVE, NULL));
     ok(conclave_grant_acquire_start(c, "a", OPTIONS(.wait_ms = WAIT_MS), on_done, &second));
     ok(conclave_grant_release(&first));
     soon(c, answers == 1);
@@ -99,7 +99,8 @@ static void grants_under_one_lease_exclude_each_other(void **state) {
 static void readers_share_until_a_writer_waits(void **state) {
     struct conclave_grant first = TAKE("a", .kind = CONCLAVE_SHARED),
                           second = TAKE("a", .kind = CONCLAVE_SHARED, .on_wanted = on_wanted);
-    ok(conclave_lock_acquire_start(other, "a", other_lease, WAIT_MS, on_done, NULL));
+    const struct conclave_grant_options writing = {.lease = other_lease, .wait_ms = WAIT_MS};
+    ok(conclave_grant_acquire_start(other, "a", &writing, on_done, NULL));
     soon(c, acquire_flags == 1);
     is(CONCLAVE_WOULD_BLOCK, TRY("a", .kind = CONCLAVE_SHARED));
     ok(conclave_grant_release(&first));
@@ -116,7 +117,7 @@ static void a_second_release_ends_no_other_hold(void **state) {
     is(CONCLAVE_NOT_HOLDER, conclave_grant_release(&first));
     is(CONCLAVE_NOT_HOLDER, conclave_grant_downgrade(&first));
     is(CONCLAVE_NOT_HOLDER, conclave_grant_release(&(struct conclave_grant){0}));
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(other, "a", other_lease, 0, NULL));
+    is(CONCLAVE_WOULD_BLOCK, live_lock(other, "a", other_lease, 0, NULL));
     assert_true(conclave_grant_held(&second));
 }
 
@@ -138,8 +139,11 @@ static void each_loss_has_one_notice(void **state) {
     grant = TAKE("a", .kind = CONCLAVE_LEADERSHIP, .policy = CONCLAVE_PREEMPT, .value = "me",
                  .value_length = 2);
     is(CONCLAVE_BUSY, TRY("a", .kind = CONCLAVE_LEADERSHIP, .policy = CONCLAVE_PREEMPT));
-    ok(conclave_campaign(other, "a", other_lease,
-                         &(struct conclave_campaign_options){CONCLAVE_PREEMPT, 1}, NULL));
+    const struct conclave_grant_options higher = {.lease = other_lease,
+                                                  .kind = CONCLAVE_LEADERSHIP,
+                                                  .policy = CONCLAVE_PREEMPT,
+                                                  .priority = 1};
+    ok(conclave_grant_acquire(other, "a", &higher, &(struct conclave_grant){0}));
     expect_loss(&grant, CONCLAVE_PREEMPTED);
     grant = TAKE("a", .kind = CONCLAVE_PERMIT, .permits = 3);
     ok(conclave_lease_close(c, lease));
@@ -177,9 +181,9 @@ static void a_grant_survives_its_conversions(void **state) {
     ok(conclave_grant_upgrade(&grant, WAIT_MS));
     assert_true(grant.token > before.token && conclave_grant_held(&before));
     assert_int_equal(conclave_grant_token(&before, 0), grant.token);
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_share(other, "a", other_lease, 0, NULL));
+    is(CONCLAVE_WOULD_BLOCK, live_share(other, "a", other_lease, NULL));
     ok(conclave_grant_downgrade(&grant));
-    ok(conclave_lock_share(other, "a", other_lease, 0, NULL));
+    ok(live_share(other, "a", other_lease, NULL));
     ok(conclave_grant_upgrade_start(&grant, WAIT_MS, on_done, &before));
     soon(c, count("a", true) == 1);
     ok(conclave_abandon(c, &before));
@@ -205,7 +209,7 @@ static void abandoned_acquires_leave_no_lock(void **state) {
         else
             assert_int_equal(answers, before);
     }
-    ok(conclave_lock_acquire(other, "a", other_lease, WAIT_MS, NULL));
+    ok(live_lock(other, "a", other_lease, WAIT_MS, NULL));
 }
 
 static void wrong_options_are_refused(void **state) {
@@ -269,13 +273,13 @@ static void a_close_that_waits_reports_only_its_own_status(void **state) {
     (void)TAKE("c", .on_wanted = on_wanted);
     ok(conclave_lease_open(c, &(struct conclave_lease_options){600000, .on_lost = on_lease_lost},
                            &brief));
-    ok(conclave_lock_acquire(c, "d", brief, 0, NULL));
+    ok(live_lock(c, "d", brief, 0, NULL));
     ok(conclave_watch_open(c, &watch, NULL));
     conclave_pump(c, 50);
     ok(conclave_time_start(c, on_done, NULL));
-    ok(conclave_put(other, "closing", "", 0, NULL, NULL, NULL));
+    ok(live_put(other, "closing", ""));
     ok(conclave_lock_force_release(other, "b", 0, NULL));
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(other, "c", other_lease, 0, NULL));
+    is(CONCLAVE_WOULD_BLOCK, live_lock(other, "c", other_lease, 0, NULL));
     ok(conclave_lease_revoke(other, brief));
     conclave_close(c);
     c = NULL;
@@ -296,7 +300,7 @@ static void held_does_not_wait_for_a_callback(void **state) {
     struct conclave_grant grant = TAKE("a");
     ok(conclave_time_start(c, stay_in_callback, NULL));
     while (answers == 0) usleep(1000);
-    assert_true(conclave_grant_held(&grant) && conclave_lock_held(c, "a", NULL));
+    assert_true(conclave_grant_held(&grant) && conclave_grant_token(&grant, 0) == grant.token);
     acquire_flags = 1;
 }
 
@@ -317,12 +321,13 @@ static void *wait_for_lock(void *switches) {
 static void a_waiting_thread_sleeps_through_the_calls_of_others(void **state) {
     pthread_t thread;
     long switches;
-    uint64_t token, began_ms, ended_ms;
-    ok(conclave_lock_acquire(other, "a", other_lease, 0, &token));
+    struct conclave_grant grant;
+    uint64_t began_ms, ended_ms;
+    ok(live_lock(other, "a", other_lease, 0, &grant));
     ok(conclave_time(c, &began_ms));
     assert_int_equal(pthread_create(&thread, NULL, wait_for_lock, &switches), 0);
     for (int i = 0; i < 500; i++) ok(conclave_time(c, &ended_ms));
-    ok(conclave_lock_release(other, "a", token));
+    ok(conclave_grant_release(&grant));
     pthread_join(thread, NULL);
     ok(conclave_time(c, &ended_ms));
     assert_in_range(switches, 0, 50 + 4 * (ended_ms - began_ms) / 100);
