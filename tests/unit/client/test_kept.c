@@ -17,11 +17,11 @@
 #define WAIT_MS 20000
 #define PENDING CONCLAVE_QUEUED
 
-static const struct conclave_lock_options writing = {.keep_ms = CONCLAVE_KEEP_FOREVER,
-                                                     .wait_ms = WAIT_MS},
-                                          reading = {.keep_ms = CONCLAVE_KEEP_FOREVER,
-                                                     .wait_ms = WAIT_MS,
-                                                     .shared = true};
+// The helpers below add the lease of their party.
+static const struct conclave_grant_options writing = {.keep_ms = CONCLAVE_KEEP_FOREVER,
+                                                      .wait_ms = WAIT_MS};
+static const struct conclave_grant_options reading = {
+    .keep_ms = CONCLAVE_KEEP_FOREVER, .wait_ms = WAIT_MS, .kind = CONCLAVE_SHARED};
 
 static struct party {
     conclave_t *c;
@@ -56,24 +56,31 @@ static int close_parties(void **state) {
     return 0;
 }
 
-static uint64_t take(struct party party, const char *name,
-                     const struct conclave_lock_options *options) {
-    uint64_t token;
-    ok(conclave_lock_acquire_with(party.c, name, party.lease, options, &token));
-    return token;
+static enum conclave_status acquire(struct party party, const char *name,
+                                    struct conclave_grant_options options,
+                                    struct conclave_grant *grant) {
+    struct conclave_grant unwanted;
+    options.lease = party.lease;
+    return conclave_grant_acquire(party.c, name, &options, grant ? grant : &unwanted);
 }
 
-static uint64_t hold(struct party party, const char *name,
-                     const struct conclave_lock_options *options) {
-    uint64_t token = take(party, name, options);
-    ok(conclave_lock_release(party.c, name, token));
-    return token;
+static struct conclave_grant take(struct party party, const char *name,
+                                  struct conclave_grant_options options) {
+    struct conclave_grant grant;
+    ok(acquire(party, name, options, &grant));
+    return grant;
 }
 
-static uint64_t counter(struct party party, const char *name) {
-    uint32_t i = 0;
-    while (strcmp(conclave_client_counter_name(i), name) != 0) i++;
-    return conclave_client_counter(party.c, i);
+// Acquires and releases. Returns the token.
+static uint64_t hold(struct party party, const char *name, struct conclave_grant_options options) {
+    struct conclave_grant grant = take(party, name, options);
+    ok(conclave_grant_release(&grant));
+    assert_false(conclave_grant_held(&grant));
+    return grant.token;
+}
+
+static struct conclave_grant_options together_with(const char *const *name) {
+    return (struct conclave_grant_options){.more_names = name, .more_count = 1};
 }
 
 static uint64_t holders(const char *name) {
@@ -88,51 +95,39 @@ static uint64_t waiters(const char *name) {
     return count;
 }
 
-struct outcome {
-    _Atomic enum conclave_status status;
-    uint64_t token;
-};
-
-static void note(void *context, const struct conclave_result *result) {
-    struct outcome *outcome = context;
-    outcome->token = result->token;
-    outcome->status = result->status;
-}
-
-static void start(struct party party, const struct conclave_lock_options *options,
-                  struct outcome *outcome) {
+static void start(struct party party, struct conclave_grant_options options,
+                  struct live_outcome *outcome) {
     outcome->status = PENDING;
-    ok(conclave_lock_acquire_with_start(party.c, "x", party.lease, options, note, outcome));
+    options.lease = party.lease;
+    ok(conclave_grant_acquire_start(party.c, "x", &options, live_note_outcome, outcome));
 }
 
-static void count_wanted(void *context, const char *name, uint64_t token) {
+static void count_wanted(void *context, const struct conclave_grant *grant) {
     ++*(atomic_int *)context;
 }
 
 // ---------------------------------------------------------------- keeping
 
 static void a_kept_lock_needs_no_packet(void **state) {
-    uint64_t token = hold(a, "x", &writing), sent = counter(a, "requests_sent");
-    for (int i = 0; i < 1000; i++)
-        assert_int_equal(hold(a, "x", i % 2 ? &reading : &writing), token);
-    assert_true(counter(a, "requests_sent") < sent + 100); // renewals
-    assert_false(conclave_lock_held(a.c, "x", NULL));
+    uint64_t token = hold(a, "x", writing), sent = live_counter(a.c, "requests_sent");
+    for (int i = 0; i < 1000; i++) assert_int_equal(hold(a, "x", i % 2 ? reading : writing), token);
+    assert_true(live_counter(a.c, "requests_sent") < sent + 100); // renewals
     is(CONCLAVE_NOT_HOLDER, conclave_lock_release(a.c, "x", token));
     assert_int_equal(holders("x"), 1);
-    assert_true(hold(b, "x", &writing) > token);
+    assert_true(hold(b, "x", writing) > token);
 }
 
 static void a_wanted_lock_goes_to_the_waiter_first(void **state) {
-    struct outcome local, remote;
-    uint64_t token = take(a, "x", &writing);
-    start(a, &writing, &local);
-    start(b, &writing, &remote);
-    soon(third.c, counter(a, "wanted") == 1);
-    assert_true(conclave_lock_held(a.c, "x", NULL));
-    ok(conclave_lock_release(a.c, "x", token));
+    struct live_outcome local, remote;
+    struct conclave_grant grant = take(a, "x", writing);
+    start(a, writing, &local);
+    start(b, writing, &remote);
+    soon(third.c, live_counter(a.c, "wanted") == 1);
+    assert_true(conclave_grant_held(&grant));
+    ok(conclave_grant_release(&grant));
     soon(third.c, remote.status == CONCLAVE_OK);
     assert_int_equal(local.status, PENDING);
-    ok(conclave_lock_release(b.c, "x", remote.token));
+    ok(conclave_grant_release(&remote.grant));
     soon(third.c, local.status == CONCLAVE_OK);
     assert_true(local.token > remote.token);
 }
@@ -141,64 +136,67 @@ static void a_wanted_lock_goes_to_the_waiter_first(void **state) {
 static void tries_get_unused_locks(void **state) {
     int single = 0, several = 0;
     for (int i = 0; i < 10; i++) {
-        uint64_t lease = live_lease(third.c, 60000);
-        hold(a, "x", &reading), hold(b, "x", &reading), hold(a, "y", &writing),
-            hold(b, "z", &writing);
-        single += conclave_lock_acquire(third.c, "x", lease, 0, NULL) == CONCLAVE_OK;
-        several += conclave_lock_acquire_all(third.c, (const char *[]){"y", "z"}, 2, lease, 0, NULL,
-                                             NULL) == CONCLAVE_OK;
-        ok(conclave_lease_close(third.c, lease));
+        struct party trying = {third.c, live_lease(third.c, 60000)};
+        hold(a, "x", reading), hold(b, "x", reading), hold(a, "y", writing), hold(b, "z", writing);
+        single += live_lock(trying.c, "x", trying.lease, 0, NULL) == CONCLAVE_OK;
+        several += acquire(trying, "y", together_with((const char *[]){"z"}), NULL) == CONCLAVE_OK;
+        ok(conclave_lease_close(trying.c, trying.lease));
     }
     assert_true(single > 5 && several > 5);
-    uint64_t token = take(a, "x", &writing), blocking;
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(b.c, "x", b.lease, 0, &blocking));
-    assert_int_equal(blocking, token);
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(a.c, "x", a.lease, 0, NULL));
-    is(CONCLAVE_WAIT_TIMEOUT, conclave_lock_acquire(a.c, "x", a.lease, 5, NULL));
+    uint64_t token = take(a, "x", writing).token;
+    struct live_outcome blocked;
+    start(b, (struct conclave_grant_options){0}, &blocked);
+    soon(third.c, blocked.status != PENDING);
+    is(CONCLAVE_WOULD_BLOCK, blocked.status);
+    assert_int_equal(blocked.token, token);
+    is(CONCLAVE_WOULD_BLOCK, live_try_token(a.c, "x", a.lease, CONCLAVE_LOCK_EXCLUSIVE, NULL));
+    is(CONCLAVE_WOULD_BLOCK, live_lock(a.c, "x", a.lease, 0, NULL));
+    is(CONCLAVE_WAIT_TIMEOUT, live_lock(a.c, "x", a.lease, 5, NULL));
 }
 
 static void unused_locks_go_back(void **state) {
-    hold(a, "time", &(struct conclave_lock_options){.keep_ms = 20});
+    hold(a, "time", (struct conclave_grant_options){.keep_ms = 20});
     soon(third.c, holders("time") == 0);
-    hold(a, "asked", &writing);
+    hold(a, "asked", writing);
     ok(conclave_lock_give_back(a.c, "asked", a.lease));
     soon(third.c, holders("asked") == 0);
     char name[16];
     for (int i = 0; i < 100; i++) {
         (void)snprintf(name, sizeof name, "many/%d", i);
-        hold(a, name, &writing);
+        hold(a, name, writing);
     }
     soon(third.c, holders("many/83") == 0);
     assert_int_equal(holders("many/84"), 1);
-    ok(conclave_lock_acquire_all(a.c, (const char *[]){"many/98", "x"}, 2, a.lease, 0, NULL, NULL));
+    take(a, "many/98", together_with((const char *[]){"x"}));
     ok(conclave_lease_forget(a.c, a.lease));
     soon(third.c, holders("many/99") == 0);
     assert_int_equal(holders("many/98"), 1);
 }
 
 static void a_busy_program_without_a_thread_gives_back(void **state) {
-    uint64_t token = hold(third, "x", &writing);
-    ok(conclave_lock_acquire_start(a.c, "x", a.lease, WAIT_MS, NULL, NULL));
-    struct conclave_lock_options trying = {.keep_ms = CONCLAVE_KEEP_FOREVER};
-    while (conclave_lock_acquire_with(third.c, "x", third.lease, &trying, &token) == CONCLAVE_OK)
-        ok(conclave_lock_release(third.c, "x", token));
-    soon(third.c, conclave_lock_held(a.c, "x", NULL));
+    const struct conclave_grant_options trying = {.keep_ms = CONCLAVE_KEEP_FOREVER};
+    struct conclave_grant grant;
+    struct live_outcome waiter;
+    hold(third, "x", writing);
+    start(a, (struct conclave_grant_options){.wait_ms = WAIT_MS}, &waiter);
+    while (acquire(third, "x", trying, &grant) == CONCLAVE_OK) ok(conclave_grant_release(&grant));
+    soon(third.c, waiter.status == CONCLAVE_OK);
+    assert_true(conclave_grant_held(&waiter.grant));
 }
 
 static void readers_of_a_kept_exclusive_lock_admit_others(void **state) {
-    hold(a, "x", &writing);
-    uint64_t token = take(a, "x", &reading);
-    take(b, "x", &reading);
+    hold(a, "x", writing);
+    uint64_t token = take(a, "x", reading).token;
+    take(b, "x", reading);
     ok(conclave_lock_check(b.c, "x", token, NULL));
 }
 
 static void a_child_neither_uses_nor_returns_it(void **state) {
-    uint64_t token = hold(third, "x", &writing);
+    uint64_t token = hold(third, "x", writing);
     pid_t child = fork();
     if (child == 0) {
         (void)conclave_lock_give_back(third.c, "x", third.lease);
-        bool refused = conclave_lock_acquire_with(third.c, "x", third.lease, &writing, NULL) ==
-                       CONCLAVE_LEASE_EXPIRED;
+        bool refused = acquire(third, "x", writing, NULL) == CONCLAVE_LEASE_EXPIRED;
         (void)conclave_lease_forget(third.c, third.lease);
         _exit(!refused || conclave_add(third.c, "child", 1, NULL) != CONCLAVE_OK);
     }
@@ -209,23 +207,25 @@ static void a_child_neither_uses_nor_returns_it(void **state) {
 }
 
 static void a_forced_lock_is_not_used_again(void **state) {
-    uint64_t token = hold(a, "x", &writing);
+    uint64_t token = hold(a, "x", writing);
     ok(conclave_lock_force_release(b.c, "x", 0, NULL));
-    soon(third.c, counter(a, "taken") == 1);
-    assert_true(hold(a, "x", &writing) > token);
+    soon(third.c, live_counter(a.c, "taken") == 1);
+    assert_true(hold(a, "x", writing) > token);
 }
 
 static void another_handle_of_the_lease_is_refused(void **state) {
-    uint64_t token = hold(a, "x", &writing);
-    is(CONCLAVE_MISMATCH, conclave_lock_acquire(b.c, "x", a.lease, 0, NULL));
-    assert_int_equal(hold(a, "x", &writing), token);
+    uint64_t token = hold(a, "x", writing);
+    is(CONCLAVE_MISMATCH, live_try_token(b.c, "x", a.lease, CONCLAVE_LOCK_EXCLUSIVE, NULL));
+    ok(conclave_lease_adopt(b.c, a.lease, &(struct conclave_lease_options){0}, NULL));
+    is(CONCLAVE_MISMATCH, live_lock(b.c, "x", a.lease, 0, NULL));
+    assert_int_equal(hold(a, "x", writing), token);
 }
 
 static void a_full_table_still_serves_its_locks(void **state) {
-    struct outcome again;
-    uint64_t token = hold(a, "x", &writing);
-    for (char name[] = "a"; name[0] < 'a' + 15; name[0]++) hold(a, name, &writing);
-    start(a, &writing, &again);
+    struct live_outcome again;
+    uint64_t token = hold(a, "x", writing);
+    for (char name[] = "a"; name[0] < 'a' + 15; name[0]++) hold(a, name, writing);
+    start(a, writing, &again);
     soon(third.c, again.status == CONCLAVE_OK);
     assert_int_equal(again.token, token);
 }
@@ -233,91 +233,98 @@ static void a_full_table_still_serves_its_locks(void **state) {
 static void the_cache_sees_writes_under_a_kept_lock(void **state) {
     struct conclave_cache cache = {a.c, "x", a.lease};
     for (char value = '1'; value < '4'; value++) {
-        uint64_t token = take(a, "x", &writing);
-        ok(conclave_put(a.c, "x", &value, 1, NULL, NULL, NULL));
-        ok(conclave_lock_release(a.c, "x", token));
+        struct conclave_grant grant = take(a, "x", writing);
+        ok(conclave_key_put(a.c, "x", 1, &value, 1, NULL, NULL));
+        ok(conclave_grant_release(&grant));
         ok(conclave_cache_get(&cache, WAIT_MS));
         assert_int_equal(cache.value[0], value);
     }
 }
 
 static void mistakes_are_refused(void **state) {
-    uint64_t lease, token;
-    ok(conclave_lease_grant(a.c, 60000, &lease));
-    is(CONCLAVE_BAD_REQUEST, conclave_lock_acquire_with(a.c, "x", lease, &writing, NULL));
-    is(CONCLAVE_BAD_REQUEST, conclave_lock_acquire_with(a.c, "", a.lease, &writing, NULL));
-    is(CONCLAVE_BAD_REQUEST, conclave_lock_acquire_with(a.c, "x", a.lease, NULL, NULL));
+    const struct conclave_lease_options minute = {.ttl_ms = 60000};
+    struct party unrenewed = {a.c};
+    struct conclave_grant grant;
+    ok(conclave_lease_grant_with(a.c, &minute, &unrenewed.lease));
+    is(CONCLAVE_BAD_REQUEST, acquire(unrenewed, "x", writing, NULL));
+    is(CONCLAVE_BAD_REQUEST, acquire(a, "", writing, NULL));
+    is(CONCLAVE_BAD_REQUEST, conclave_grant_acquire(a.c, "x", NULL, &grant));
     is(CONCLAVE_NOT_FOUND, conclave_lock_give_back(a.c, "x", a.lease));
-    is(CONCLAVE_NOT_HOLDER, conclave_lock_downgrade(a.c, "x", a.lease, hold(a, "x", &writing)));
-    ok(conclave_semaphore_acquire(a.c, "s", 2, a.lease, 0, &token));
-    is(CONCLAVE_MISMATCH, conclave_lock_upgrade(a.c, "s", a.lease, token, 0, NULL));
-    for (int i = 0; i < 2; i++) ok(conclave_lock_acquire(a.c, "twice", a.lease, 0, &token));
-    is(CONCLAVE_MISMATCH, conclave_lock_downgrade(a.c, "twice", a.lease, token));
+    grant = take(a, "x", writing);
+    ok(conclave_grant_release(&grant));
+    is(CONCLAVE_NOT_HOLDER, conclave_grant_downgrade(&grant));
+    grant = take(a, "s", (struct conclave_grant_options){.kind = CONCLAVE_PERMIT, .permits = 2});
+    is(CONCLAVE_MISMATCH, conclave_grant_upgrade(&grant, 0));
+    grant = take(a, "e", (struct conclave_grant_options){.kind = CONCLAVE_LEADERSHIP});
+    is(CONCLAVE_MISMATCH, conclave_grant_downgrade(&grant));
 }
 
 // ---------------------------------------------------------------- conversions
 
 static void a_downgrade_admits_readers_but_no_writer(void **state) {
     atomic_int wanted = 0;
-    struct outcome reader, writer;
-    uint64_t token = take(
-        a, "x", &(struct conclave_lock_options){.on_wanted = count_wanted, .context = &wanted});
-    start(b, &reading, &reader);
+    struct live_outcome reader, writer;
+    const struct conclave_grant_options listening = {.on_wanted = count_wanted, .context = &wanted};
+    struct conclave_grant grant = take(a, "x", listening);
+    start(b, reading, &reader);
     soon(third.c, wanted == 1);
-    ok(conclave_lock_downgrade(a.c, "x", a.lease, token));
+    ok(conclave_grant_downgrade(&grant));
     soon(third.c, reader.status == CONCLAVE_OK);
-    ok(conclave_lock_release(b.c, "x", reader.token));
-    start(third, &writing, &writer);
+    ok(conclave_grant_release(&reader.grant));
+    start(third, writing, &writer);
     soon(third.c, wanted == 2 && holders("x") == 1);
     assert_int_equal(writer.status, PENDING);
-    ok(conclave_lock_release(a.c, "x", token));
+    ok(conclave_grant_release(&grant));
     soon(third.c, writer.status == CONCLAVE_OK);
 }
 
 static void the_second_upgrade_is_refused(void **state) {
-    struct outcome first = {PENDING}, writer;
-    uint64_t own, other = take(b, "x", &reading);
-    ok(conclave_lock_share(a.c, "x", a.lease, 0, &own));
-    start(third, &writing, &writer);
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_upgrade(a.c, "x", a.lease, own, 0, NULL));
-    is(CONCLAVE_WAIT_TIMEOUT, conclave_lock_upgrade(a.c, "x", a.lease, own, 5, NULL));
-    ok(conclave_lock_upgrade_start(a.c, "x", a.lease, own, WAIT_MS, note, &first));
+    struct live_outcome first = {PENDING}, writer;
+    struct conclave_grant own, other = take(b, "x", reading);
+    ok(live_share(a.c, "x", a.lease, &own));
+    start(third, writing, &writer);
+    is(CONCLAVE_WOULD_BLOCK, conclave_grant_upgrade(&own, 0));
+    is(CONCLAVE_WAIT_TIMEOUT, conclave_grant_upgrade(&own, 5));
+    ok(conclave_grant_upgrade_start(&own, WAIT_MS, live_note_outcome, &first));
     soon(third.c, waiters("x") == 2);
-    is(CONCLAVE_BUSY, conclave_lock_release(a.c, "x", own));
-    is(CONCLAVE_CONFLICT, conclave_lock_upgrade(b.c, "x", b.lease, other, WAIT_MS, NULL));
-    ok(conclave_lock_release(b.c, "x", other));
+    is(CONCLAVE_BUSY, conclave_grant_downgrade(&own));
+    is(CONCLAVE_CONFLICT, conclave_grant_upgrade(&other, WAIT_MS));
+    ok(conclave_grant_release(&other));
     soon(third.c, first.status == CONCLAVE_OK);
-    assert_true(first.token > own && writer.status == PENDING);
-    is(CONCLAVE_STALE_TOKEN, conclave_lock_check(b.c, "x", own, NULL));
-    ok(conclave_lock_release(a.c, "x", first.token));
+    assert_true(first.grant.token > own.token && writer.status == PENDING);
+    is(CONCLAVE_STALE_TOKEN, conclave_lock_check(b.c, "x", own.token, NULL));
+    ok(conclave_grant_release(&first.grant));
     soon(third.c, writer.status == CONCLAVE_OK);
 }
 
 static void an_upgrade_waits_for_readers_of_its_handle(void **state) {
-    struct outcome upgrade = {PENDING}, later;
-    uint64_t token = take(a, "x", &reading);
-    assert_int_equal(take(a, "x", &reading), token);
-    ok(conclave_lock_upgrade_start(a.c, "x", a.lease, token, WAIT_MS, note, &upgrade));
-    is(CONCLAVE_CONFLICT, conclave_lock_upgrade(a.c, "x", a.lease, token, WAIT_MS, NULL));
-    start(a, &reading, &later);
-    ok(conclave_lock_check(a.c, "x", token, NULL));
-    ok(conclave_lock_cancel_with(a.c, &later));
-    soon(third.c, later.status == CONCLAVE_CANCELLED);
+    struct live_outcome upgrade = {PENDING}, later;
+    struct conclave_grant first = take(a, "x", reading), second = take(a, "x", reading);
+    assert_int_equal(second.token, first.token);
+    ok(conclave_grant_upgrade_start(&first, WAIT_MS, live_note_outcome, &upgrade));
+    is(CONCLAVE_CONFLICT, conclave_grant_upgrade(&second, WAIT_MS));
+    start(a, reading, &later);
+    ok(conclave_lock_check(a.c, "x", first.token, NULL));
+    ok(conclave_abandon(a.c, &later));
+    ok(conclave_lock_check(a.c, "x", first.token, NULL));
     assert_int_equal(upgrade.status, PENDING);
-    ok(conclave_lock_release(a.c, "x", token));
+    ok(conclave_grant_release(&second));
     soon(third.c, upgrade.status == CONCLAVE_OK);
+    assert_int_equal(later.status, PENDING);
 }
 
 static void a_failed_upgrade_admits_the_readers_that_came_meanwhile(void **state) {
-    struct outcome upgrade = {PENDING}, reader;
-    uint64_t token = hold(a, "x", &writing);
-    take(a, "x", &reading), take(a, "x", &reading);
-    ok(conclave_lock_upgrade_start(a.c, "x", a.lease, token, WAIT_MS, note, &upgrade));
-    start(b, &reading, &reader);
-    soon(third.c, counter(a, "wanted") == 1);
-    ok(conclave_lock_cancel_with(a.c, &upgrade));
+    struct live_outcome upgrade = {PENDING}, reader;
+    hold(a, "x", writing);
+    take(a, "x", reading);
+    struct conclave_grant grant = take(a, "x", reading);
+    ok(conclave_grant_upgrade_start(&grant, WAIT_MS, live_note_outcome, &upgrade));
+    start(b, reading, &reader);
+    soon(third.c, live_counter(a.c, "wanted") == 1);
+    ok(conclave_abandon(a.c, &upgrade));
     soon(third.c, reader.status != PENDING);
     ok(reader.status);
+    assert_true(conclave_grant_held(&grant));
 }
 
 // ---------------------------------------------------------------- threads
@@ -328,15 +335,14 @@ static void *write_and_read(void *context) {
     const struct party *party = context;
     struct conclave_cache cache = {party->c, "cached", party->lease};
     for (int i = 0; i < 50 && !failures; i++) {
-        uint64_t token = 0;
-        failures += conclave_lock_acquire_with(party->c, "x", party->lease, &writing, &token) !=
-                    CONCLAVE_OK;
+        struct conclave_grant grant;
+        failures += acquire(*party, "x", writing, &grant) != CONCLAVE_OK;
         failures += ++inside != 1;
         int next = written + 1, seen;
         failures += conclave_cache_put(&cache, &next, sizeof next, WAIT_MS) != CONCLAVE_OK;
         written = next;
         inside--;
-        failures += conclave_lock_release(party->c, "x", token) != CONCLAVE_OK;
+        failures += conclave_grant_release(&grant) != CONCLAVE_OK;
         for (int k = 0; k < 20; k++) {
             int least = written;
             failures += conclave_cache_get(&cache, WAIT_MS) != CONCLAVE_OK;
