@@ -1,5 +1,4 @@
-// The commits and reads of conclave/compat.h with real nodes: large values, ranges, TTLs, and names
-// with any bytes.
+// Keys with real nodes: large values, ranges, TTLs, and names with any bytes.
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,74 +16,101 @@
         .kind = CONCLAVE_DO_PUT, NAME(text), .value = value, .value_length = length, __VA_ARGS__})
 #define BYTES 50001u
 
-static char value[CONCLAVE_LARGE_MAX], buffer[CONCLAVE_BUFFER_BYTES];
+static char value[CONCLAVE_LARGE_MAX];
+
+static const struct conclave_result *transact(conclave_t *c, const struct conclave_step *steps,
+                                              size_t count) {
+    const struct conclave_result *result;
+    ok(conclave_transact(c, steps, count, &result));
+    assert_true(result->succeeded);
+    return result;
+}
 
 static uint64_t commit(conclave_t *c, struct conclave_step step) {
-    uint64_t revision = 0;
-    ok(conclave_commit(c, &step, 1, &revision, NULL));
+    const struct conclave_result *result = transact(c, &step, 1);
+    uint64_t revision = result->revision;
+    conclave_free(result);
     return revision;
+}
+
+// Returns the number of keys that have changed.
+static uint64_t commit_all(conclave_t *c, const struct conclave_step *steps, size_t count) {
+    const struct conclave_result *result = transact(c, steps, count);
+    uint64_t changed = result->count;
+    conclave_free(result);
+    return changed;
 }
 
 static void the_longest_value_is_written_and_read(void **state) {
     conclave_t *c = live_open();
-    struct conclave_entry entry;
-    struct conclave_key key;
+    const struct conclave_entry *key;
     uint64_t revision = commit(c, PUT("a\0b", CONCLAVE_LARGE_MAX, .tag = 3));
-    ok(conclave_read(c, "a\0b", 3, buffer, sizeof buffer, &entry));
-    assert_memory_equal(entry.value, value, CONCLAVE_LARGE_MAX);
-    assert_int_equal(entry.modified, revision);
-    assert_int_equal(entry.tag, 3);
-    is(CONCLAVE_TOO_LARGE, conclave_read(c, "a\0b", 3, buffer, CONCLAVE_LARGE_MAX, &entry));
-    assert_int_equal(entry.value_length, CONCLAVE_LARGE_MAX);
-    is(CONCLAVE_NOT_FOUND, conclave_read(c, "a", 1, buffer, sizeof buffer, &entry));
+    ok(conclave_key_get(c, "a\0b", 3, CONCLAVE_READ_DEADLINE, &key));
+    assert_int_equal(key->value_length, CONCLAVE_LARGE_MAX);
+    assert_memory_equal(key->value, value, CONCLAVE_LARGE_MAX);
+    assert_int_equal(key->modified, revision);
+    assert_int_equal(key->tag, 3);
+    conclave_free(key);
+    ok(conclave_key_get(c, "a\0b", 3, CONCLAVE_READ_NO_LARGE, &key));
+    assert_null(key->value);
+    assert_int_equal(key->value_length, CONCLAVE_LARGE_MAX);
+    conclave_free(key);
+    is(CONCLAVE_NOT_FOUND, conclave_key_get(c, "a", 1, 0, &key));
     commit(c, PUT("a\0b", 5));
-    ok(conclave_read(c, "a\0b", 3, buffer, 6, &entry));
-    assert_memory_equal(buffer, value, 5);
-    assert_int_equal(buffer[5], 0);
+    ok(conclave_key_get(c, "a\0b", 3, 0, &key));
+    assert_int_equal(key->value_length, 5);
+    assert_memory_equal(key->value, value, 5);
+    assert_int_equal(((const char *)key->value)[5], 0);
+    conclave_free(key);
+
+    const struct conclave_request small_get = {
+        .operation = CONCLAVE_OP_GET, NAME("a"), .space = CONCLAVE_SPACE_KEY};
+    enum conclave_status status = CONCLAVE_QUEUED;
     commit(c, PUT("a", BYTES));
-    is(CONCLAVE_TOO_LARGE, conclave_get(c, "a", &key, buffer, sizeof buffer));
+    ok(conclave_call(c, &small_get, live_note_status, &status));
+    soon(c, status != CONCLAVE_QUEUED);
+    is(CONCLAVE_TOO_LARGE, status);
     conclave_close(c);
 }
 
-static void note_entry(void *context, const struct conclave_result *result) {
+static void check_whole_value(void *version, const struct conclave_result *result) {
     ok(result->status);
-    *(struct conclave_entry *)context = *result->entries;
+    const struct conclave_entry *key = result->entries;
+    assert_int_equal(key->value_length, key->version == 2 ? BYTES : 10 * BYTES);
+    assert_memory_equal(key->value, value + key->version - 1, key->value_length);
+    *(uint64_t *)version = key->version;
 }
 
 static void a_read_starts_again_if_the_key_changes(void **state) {
     conclave_t *c = live_open(), *other = live_open();
-    struct conclave_entry entry = {0};
+    uint64_t version = 0;
     commit(c, PUT("again", 10 * BYTES));
-    memset(buffer, 0, sizeof buffer);
-    ok(conclave_read_start(c, "again", 5, buffer, sizeof buffer, note_entry, &entry));
-    while (buffer[1] == 0) conclave_process(c);
+    uint64_t sent = live_counter(c, "requests_sent");
+    ok(live_get_start(c, "again", check_whole_value, &version));
+    while (live_counter(c, "requests_sent") < sent + 4) conclave_process(c); // it asks for parts
     struct conclave_step step = PUT("again", BYTES);
     step.value = value + 1;
     commit(other, step);
-    soon(c, entry.version);
-    assert_int_equal(entry.value_length, entry.version == 2 ? BYTES : 10 * BYTES);
-    assert_memory_equal(buffer, value + entry.version - 1, entry.value_length);
+    soon(c, version);
     conclave_close(other);
     conclave_close(c);
 }
 
 static void a_scan_has_lengths_tags_and_deadlines(void **state) {
     conclave_t *c = live_open();
-    char end[CONCLAVE_NAME_MAX], room[CONCLAVE_ROOM_BYTES];
-    struct conclave_entry entries[CONCLAVE_LIST_MAX];
+    char end[CONCLAVE_NAME_MAX];
+    const struct conclave_result *result;
     const struct conclave_step steps[] = {PUT("s\xff\0", 2, .ttl_ms = 600000),
                                           PUT("s\xff\xff", BYTES, .tag = 7), PUT("t", 0)};
-    uint64_t count = 0, now_ms = 0;
-    uint32_t listed = 0;
-    ok(conclave_commit(c, steps, 3, NULL, &count));
-    assert_int_equal(count, 3);
-    struct conclave_scan scan = {.from = "s\xff",
-                                 .from_length = 2,
-                                 .to = end,
-                                 .to_length = conclave_prefix_end("s\xff", 2, end)};
-    ok(conclave_scan_run(c, &scan, entries, room, sizeof room, &listed, &count, NULL));
+    uint64_t now_ms = 0;
+    assert_int_equal(commit_all(c, steps, 3), 3);
+    const struct conclave_list_options range = {NAME("s\xff"), .end = end,
+                                                .end_length = conclave_prefix_end("s\xff", 2, end),
+                                                .flags = CONCLAVE_READ_NO_LARGE};
+    ok(conclave_keys_list(c, &range, &result));
     ok(conclave_time(c, &now_ms));
-    assert_int_equal(listed, 2);
+    assert_int_equal(result->listed, 2);
+    const struct conclave_entry *entries = result->entries;
     assert_memory_equal(entries[0].name, "s\xff\0", 4);
     assert_int_equal(entries[0].name_length, 3);
     assert_int_equal(entries[0].lease, 0);
@@ -92,18 +118,20 @@ static void a_scan_has_lengths_tags_and_deadlines(void **state) {
     assert_null(entries[1].value);
     assert_int_equal(entries[1].value_length, BYTES);
     assert_int_equal(entries[1].tag, 7);
+    conclave_free(result);
 
     const struct conclave_step guarded[] = {{.kind = CONCLAVE_IF_VERSION, NAME("t"), .version = 1},
                                             {.kind = CONCLAVE_IF_VERSION, NAME("u")},
                                             {.kind = CONCLAVE_DO_DELETE_RANGE,
                                              NAME("s\xff"),
                                              .value = end,
-                                             .value_length = scan.to_length}};
+                                             .value_length = range.end_length}};
     commit(c, PUT("u", 0));
-    is(CONCLAVE_CONFLICT, conclave_commit(c, guarded, 3, NULL, &count));
-    assert_int_equal(count, 1);
-    ok(conclave_commit(c, guarded + 2, 1, NULL, &count));
-    assert_int_equal(count, 2);
+    ok(conclave_transact(c, guarded, 3, &result));
+    assert_false(result->succeeded);
+    assert_int_equal(result->step, 1);
+    conclave_free(result);
+    assert_int_equal(commit_all(c, guarded + 2, 1), 2);
     conclave_close(c);
 }
 
@@ -148,44 +176,46 @@ static void on_end(void *context, enum conclave_status status, uint64_t revision
     ((struct story *)context)->end = status;
 }
 
-static void watch_keys(conclave_t *c, struct conclave_key_watch watch, struct story *story) {
+static void watch_keys(conclave_t *c, struct conclave_keys_watch_options watch,
+                       struct story *story) {
     watch.prefix = true;
-    watch.buffer = buffer;
     watch.on_event = on_event;
     watch.on_end = on_end;
     watch.context = story;
-    ok(conclave_key_watch_open(c, &watch, &story->id));
+    ok(conclave_keys_watch(c, &watch, &story->id));
 }
 
 static void a_watch_has_large_values_that_were_replaced_long_ago(void **state) {
     conclave_t *c = live_open();
-    struct story story = {0};
+    struct story story = {0}, unread = {0};
     uint64_t from = commit(c, PUT("w\0/a", 1));
     commit(c, PUT("w\0/a", BYTES));
     commit(c, PUT("w\0/a", BYTES + 1));
     commit(c, PUT("w\0/a", BYTES - 1));
     commit(c, PUT("w\0/b", 2, .ttl_ms = 1));
-    watch_keys(c, (struct conclave_key_watch){NAME("w\0"), .from = from, .buffer_bytes = BYTES + 1},
-               &story);
-    soon(c, strstr(story.text, "ended"));
-    assert_string_equal(story.text,
-                        "put w?/a 1;put w?/a 50001;put_unread w?/a 50002;put w?/a 50000;"
-                        "put w?/b 2;ended w?/b 0;");
+    struct conclave_keys_watch_options watch = {NAME("w\0"), .from = from};
+    watch_keys(c, watch, &story);
+    watch.flags = CONCLAVE_READ_NO_LARGE;
+    watch_keys(c, watch, &unread);
+    soon(c, strstr(story.text, "ended") && strstr(unread.text, "ended"));
+    assert_string_equal(story.text, "put w?/a 1;put w?/a 50001;put w?/a 50002;put w?/a 50000;"
+                                    "put w?/b 2;ended w?/b 0;");
+    assert_string_equal(unread.text, "put w?/a 1;put_unread w?/a 50001;put_unread w?/a 50002;"
+                                     "put_unread w?/a 50000;put w?/b 2;ended w?/b 0;");
     conclave_close(c);
     assert_int_equal(story.end, CONCLAVE_CLOSED);
 }
 
-// The buffer can gather only one of the values, so the watch fetches the others.
+// The watch can gather only one of the values, so it fetches the others.
 static void several_large_values_of_one_revision_stay_in_order(void **state) {
     conclave_t *c = live_open();
     struct story story = {0};
     const struct conclave_step steps[] = {PUT("v/1", 3000), PUT("v/2", 4000), PUT("v/3", 3),
                                           PUT("v/4", 5000), PUT("v/5", 6000)};
     uint64_t from = commit(c, PUT("other", 0));
-    ok(conclave_commit(c, steps, 5, NULL, NULL));
+    commit_all(c, steps, 5);
     commit(c, PUT("v/4", 4));
-    watch_keys(c, (struct conclave_key_watch){NAME("v/"), .from = from, .buffer_bytes = BYTES},
-               &story);
+    watch_keys(c, (struct conclave_keys_watch_options){NAME("v/"), .from = from}, &story);
     soon(c, strstr(story.text, "v/4 4;"));
     assert_string_equal(story.text, "put v/1 3000;put v/2 4000;put v/3 3;put v/4 5000;"
                                     "put v/5 6000;put v/4 4;");
@@ -194,18 +224,26 @@ static void several_large_values_of_one_revision_stay_in_order(void **state) {
 
 static void a_watch_begins_with_the_present_keys_of_any_size(void **state) {
     conclave_t *c = live_open();
-    struct story story = {0}, closing = {.closes = c};
-    const struct conclave_key_watch present = {NAME("p/"), .present = true, .buffer_bytes = BYTES};
+    struct story story = {0}, unread = {0}, closing = {.closes = c};
+    const struct conclave_keys_watch_options present = {NAME("p/"), .present = true};
     const struct conclave_step steps[] = {PUT("p/", 2000), PUT("p/\0", 1000), PUT("p/\0\0", 1000),
                                           PUT("p/a", BYTES), PUT("p/b", 3000)};
-    ok(conclave_commit(c, steps, 5, NULL, NULL));
+    commit_all(c, steps, 5);
     watch_keys(c, present, &story);
     soon(c, strstr(story.text, "p/b"));
     commit(c, PUT("p/c", 1));
     soon(c, strstr(story.text, "p/c"));
-    assert_string_equal(story.text, "put p/ 2000;put p/? 1000;put p/?? 1000;put_unread p/a 50001;"
+    assert_string_equal(story.text, "put p/ 2000;put p/? 1000;put p/?? 1000;put p/a 50001;"
                                     "put p/b 3000;put p/c 1;");
     ok(conclave_watch_close(c, story.id));
+
+    struct conclave_keys_watch_options only_small = present;
+    only_small.flags = CONCLAVE_READ_NO_LARGE;
+    watch_keys(c, only_small, &unread);
+    soon(c, strstr(unread.text, "p/c"));
+    assert_string_equal(unread.text, "put_unread p/ 2000;put p/? 1000;put p/?? 1000;"
+                                     "put_unread p/a 50001;put_unread p/b 3000;put p/c 1;");
+    ok(conclave_watch_close(c, unread.id));
 
     watch_keys(c, present, &closing);
     ok(conclave_watch_close(c, closing.id)); // while it waits for its first page
@@ -224,7 +262,7 @@ static void a_follower_passes_zero_bytes_and_deadlines_but_ends_at_a_large_value
     struct conclave_follower follower, of_one;
     const struct conclave_step steps[] = {PUT("f/\0a", 900), PUT("f/\0b", 900, .ttl_ms = 600000),
                                           PUT("f/c", 900), PUT("gg", BYTES)};
-    ok(conclave_commit(c, steps, 4, NULL, NULL));
+    commit_all(c, steps, 4);
     ok(conclave_follower_start(c, CONCLAVE_SPACE_KEY, "f/", true, &follower, on_event, on_end,
                                &story));
     ok(conclave_follower_start(c, CONCLAVE_SPACE_KEY, "g", false, &of_one, on_event, on_end,
@@ -266,20 +304,22 @@ static void recipes_wait_beside_large_values(void **state) {
     conclave_close(c);
 }
 
-static void a_commit_refuses_the_steps_of_later_releases(void **state) {
+static void a_transaction_refuses_the_steps_of_later_releases(void **state) {
     conclave_t *c = live_open();
     const struct conclave_step later[] = {
-        {CONCLAVE_DO_ADD, CONCLAVE_NAMED("k")},
-        {CONCLAVE_IF_VERSION, CONCLAVE_NAMED("k"), .relation = CONCLAVE_LESS}};
-    for (size_t i = 0; i < 2; i++)
-        is(CONCLAVE_BAD_REQUEST, conclave_commit_start(c, &later[i], 1, NULL, NULL));
+        {CONCLAVE_DO_ADD + 1, CONCLAVE_NAMED("k")},
+        {CONCLAVE_DO_PUT, 64, CONCLAVE_NAMED("k")},
+        {CONCLAVE_IF_VERSION, CONCLAVE_NAMED("k"), .relation = CONCLAVE_GREATER + 1}};
+    for (size_t i = 0; i < sizeof later / sizeof *later; i++)
+        is(CONCLAVE_BAD_REQUEST, conclave_transact_start(c, &later[i], 1, NULL, NULL));
     conclave_close(c);
 }
 
 static void a_lease_can_last_for_years(void **state) {
     conclave_t *c = live_open();
     uint64_t lease = 0, ttl_ms = 0;
-    ok(conclave_lease_grant(c, CONCLAVE_LONG_TTL_MS_MAX, &lease));
+    const struct conclave_lease_options longest = {.ttl_ms = CONCLAVE_LONG_TTL_MS_MAX};
+    ok(conclave_lease_grant_with(c, &longest, &lease));
     ok(conclave_lease_adopt(c, lease, &(struct conclave_lease_options){0}, &ttl_ms));
     assert_int_equal(ttl_ms, CONCLAVE_LONG_TTL_MS_MAX);
     assert_true(conclave_lease_remaining_ms(c, lease) > CONCLAVE_LONG_TTL_MS_MAX / 2);
@@ -297,7 +337,7 @@ SUITE(client_large) {
         cmocka_unit_test(a_watch_begins_with_the_present_keys_of_any_size),
         cmocka_unit_test(a_follower_passes_zero_bytes_and_deadlines_but_ends_at_a_large_value),
         cmocka_unit_test(recipes_wait_beside_large_values),
-        cmocka_unit_test(a_commit_refuses_the_steps_of_later_releases),
+        cmocka_unit_test(a_transaction_refuses_the_steps_of_later_releases),
         cmocka_unit_test(a_lease_can_last_for_years),
     };
     if (argc != 2) return 2;

@@ -12,33 +12,52 @@
 
 // ---------------------------------------------------------------- locks
 
+// For the numbers of a refusal, which the blocking call does not return.
+static void acquire(conclave_t *c, const char *name, const struct conclave_grant_options *options,
+                    struct live_outcome *outcome) {
+    outcome->status = CONCLAVE_QUEUED;
+    ok(conclave_grant_acquire_start(c, name, options, live_note_outcome, outcome));
+    soon(c, outcome->status != CONCLAVE_QUEUED);
+}
+
 static void locks_are_shared_or_exclusive(void **state) {
     conclave_t *a = live_open(), *b = live_open();
     uint64_t la = live_lease(a, 5000), lb = live_lease(b, 3000);
-    uint64_t ta = 0, tb = 0, newest = 0, lost = 0;
-    ok(conclave_lock_share(a, "rw", la, 0, &ta));
-    ok(conclave_lock_share(b, "rw", lb, 0, &tb));
-    assert_true(tb > ta);
+    uint64_t newest = 0, lost = 0;
+    struct conclave_grant ga, gb;
+    ok(live_share(a, "rw", la, &ga));
+    ok(live_share(b, "rw", lb, &gb));
+    assert_true(gb.token > ga.token);
     struct conclave_claim claims[CONCLAVE_LIST_MAX];
     uint32_t listed = 0;
     uint64_t count = 0;
     ok(conclave_lock_holders(a, "rw", claims, CONCLAVE_LIST_MAX, &listed, &count));
     assert_int_equal(count, 2);
     assert_string_equal(claims[0].mode, "shared");
-    is(CONCLAVE_MISMATCH,
-       conclave_lock_acquire(a, "rw", la, 0, NULL)); // a shared lock can't become exclusive
-    ok(conclave_lock_release(a, "rw", ta));
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire(a, "rw", la, 0, &newest));
-    assert_int_equal(newest, tb);
-    ok(conclave_lock_check(a, "rw", tb, NULL));
-    is(CONCLAVE_STALE_TOKEN, conclave_lock_check(a, "rw", ta, &newest));
+    is(CONCLAVE_WOULD_BLOCK, live_lock(a, "rw", la, 0, NULL)); // it waits for its own reader too
+    ok(conclave_grant_release(&ga));
+    struct live_outcome blocked;
+    acquire(a, "rw", &(struct conclave_grant_options){.lease = la}, &blocked);
+    is(CONCLAVE_WOULD_BLOCK, blocked.status);
+    assert_int_equal(blocked.token, gb.token);
+    ok(conclave_lock_check(a, "rw", gb.token, NULL));
+    is(CONCLAVE_STALE_TOKEN, conclave_lock_check(a, "rw", ga.token, &newest));
+    assert_int_equal(newest, gb.token);
     ok(conclave_lock_force_release(a, "rw", 0, &lost));
     assert_int_equal(lost, 1);
-    soon(b, !conclave_lock_held(b, "rw", NULL)); // with the next renewal at the latest
+    soon(b, !conclave_grant_held(&gb)); // with the next renewal at the latest
     assert_true(conclave_lease_remaining_ms(b, lb) > 0);
-    ok(conclave_lock_acquire(a, "rw", la, 0, NULL));
+    ok(live_lock(a, "rw", la, 0, NULL));
     conclave_close(a);
     conclave_close(b);
+}
+
+static void re_entry_does_not_make_a_shared_lock_exclusive(void **state) {
+    conclave_t *c = live_open();
+    uint64_t lease = live_lease(c, 60000);
+    ok(live_try_token(c, "entered", lease, CONCLAVE_LOCK_SHARED, NULL));
+    is(CONCLAVE_MISMATCH, live_try_token(c, "entered", lease, CONCLAVE_LOCK_EXCLUSIVE, NULL));
+    conclave_close(c);
 }
 
 static void copy_result(void *copy, const struct conclave_result *result) {
@@ -59,11 +78,14 @@ static void assert_only_numbers(const struct conclave_result *result, uint64_t l
 
 static void the_results_of_locks_have_only_their_numbers(void **state) {
     conclave_t *c = live_open();
-    uint64_t lease = live_lease(c, 60000), token = 0;
+    uint64_t lease = live_lease(c, 60000);
     struct conclave_result acquired = {0}, released = {0};
-    ok(conclave_lock_acquire_start(c, "numbers", lease, 0, copy_result, &acquired));
+    const struct conclave_request request = {
+        .operation = CONCLAVE_OP_LOCK_ACQUIRE, CONCLAVE_NAMED("numbers"), .lease = lease};
+    ok(conclave_call(c, &request, copy_result, &acquired));
     soon(c, acquired.index != 0);
-    assert_true(conclave_lock_held(c, "numbers", &token));
+    uint64_t token = acquired.token;
+    ok(conclave_lock_check(c, "numbers", token, NULL));
     assert_only_numbers(&acquired, lease, token);
     ok(conclave_lock_release_start(c, "numbers", token, copy_result, &released));
     soon(c, released.index > acquired.index);
@@ -71,16 +93,24 @@ static void the_results_of_locks_have_only_their_numbers(void **state) {
     conclave_close(c);
 }
 
+static enum conclave_status try_permit(conclave_t *c, uint32_t permits, uint64_t lease,
+                                       struct conclave_grant *grant) {
+    const struct conclave_grant_options options = {
+        .lease = lease, .kind = CONCLAVE_PERMIT, .permits = permits};
+    return conclave_grant_acquire(c, "sem", &options, grant);
+}
+
 static void a_semaphore_has_a_fixed_number_of_permits(void **state) {
     conclave_t *c = live_open();
-    uint64_t leases[3], tokens[3];
+    uint64_t leases[3];
+    struct conclave_grant grants[3];
     for (uint32_t i = 0; i < 3; i++) leases[i] = live_lease(c, 5000);
-    ok(conclave_semaphore_acquire(c, "sem", 2, leases[0], 0, &tokens[0]));
-    ok(conclave_semaphore_acquire(c, "sem", 2, leases[1], 0, &tokens[1]));
-    is(CONCLAVE_WOULD_BLOCK, conclave_semaphore_acquire(c, "sem", 2, leases[2], 0, NULL));
-    is(CONCLAVE_MISMATCH, conclave_semaphore_acquire(c, "sem", 3, leases[2], 0, NULL));
-    ok(conclave_lock_release(c, "sem", tokens[0]));
-    ok(conclave_semaphore_acquire(c, "sem", 2, leases[2], 0, &tokens[2]));
+    ok(try_permit(c, 2, leases[0], &grants[0]));
+    ok(try_permit(c, 2, leases[1], &grants[1]));
+    is(CONCLAVE_WOULD_BLOCK, try_permit(c, 2, leases[2], &grants[2]));
+    is(CONCLAVE_MISMATCH, try_permit(c, 3, leases[2], &grants[2]));
+    ok(conclave_grant_release(&grants[0]));
+    ok(try_permit(c, 2, leases[2], &grants[2]));
     conclave_close(c);
 }
 
@@ -88,19 +118,23 @@ static void several_locks_are_acquired_together(void **state) {
     static const char *const names[] = {"m1", "m2", "m3"};
     conclave_t *a = live_open(), *b = live_open();
     uint64_t la = live_lease(a, 5000), lb = live_lease(b, 5000);
-    uint64_t one = 0, all = 0;
-    uint32_t blocking = 9;
-    ok(conclave_lock_acquire(a, "m2", la, 0, &one));
-    is(CONCLAVE_WOULD_BLOCK, conclave_lock_acquire_all(b, names, 3, lb, 0, NULL, &blocking));
-    assert_int_equal(blocking, 1);
-    is(CONCLAVE_WAIT_TIMEOUT, conclave_lock_acquire_all(b, names, 3, lb, 200, NULL, &blocking));
-    ok(conclave_lock_acquire(a, "m1", la, 0, NULL)); // the failed call held nothing
+    struct conclave_grant_options options = {.lease = lb, .more_names = names + 1, .more_count = 2};
+    struct live_outcome blocked;
+    struct conclave_grant all;
+    ok(live_lock(a, "m2", la, 0, NULL));
+    acquire(b, names[0], &options, &blocked);
+    is(CONCLAVE_WOULD_BLOCK, blocked.status);
+    assert_int_equal(blocked.count, 1);
+    options.wait_ms = 200;
+    is(CONCLAVE_WAIT_TIMEOUT, conclave_grant_acquire(b, names[0], &options, &all));
+    ok(live_lock(a, "m1", la, 0, NULL)); // the failed call held nothing
     ok(conclave_lease_close(a, la));
-    ok(conclave_lock_acquire_all(b, names, 3, lb, 3000, &all, NULL));
-    for (uint32_t i = 0; i < 3; i++) {
-        ok(conclave_lock_check(a, names[i], all, NULL));
-        ok(conclave_lock_release(b, names[i], all));
-    }
+    options.wait_ms = 3000;
+    ok(conclave_grant_acquire(b, names[0], &options, &all));
+    for (uint32_t i = 0; i < 3; i++) ok(conclave_lock_check(a, names[i], all.token, NULL));
+    ok(conclave_grant_release(&all));
+    for (uint32_t i = 0; i < 3; i++)
+        is(CONCLAVE_STALE_TOKEN, conclave_lock_check(a, names[i], all.token, NULL));
     conclave_close(a);
     conclave_close(b);
 }
@@ -134,22 +168,22 @@ static void leases_are_listed_and_renewed_together(void **state) {
 
 static void keys_have_versions(void **state) {
     conclave_t *c = live_open();
-    struct conclave_key key;
-    char room[CONCLAVE_ROOM_BYTES];
-    uint64_t revision = 0, version = 0;
+    const struct conclave_entry *key;
+    struct conclave_written written, present;
     int64_t sum = 0;
-    is(CONCLAVE_NOT_FOUND, conclave_get(c, "k", &key, room, sizeof room));
-    ok(conclave_put(c, "k", "one", 3, NULL, &revision, &version));
-    assert_int_equal(version, 1);
-    struct conclave_put_options swap = {.version = 1};
-    ok(conclave_put(c, "k", "two", 3, &swap, &revision, &version));
-    is(CONCLAVE_CONFLICT, conclave_put(c, "k", "three", 5, &swap, NULL, &version));
-    assert_int_equal(version, 2);
-    ok(conclave_get(c, "k", &key, room, sizeof room));
-    assert_string_equal(key.name, "k");
-    assert_string_equal(key.value, "two");
-    assert_int_equal(key.modified, revision);
-    is(CONCLAVE_TOO_LARGE, conclave_get(c, "k", &key, room, 4));
+    is(CONCLAVE_NOT_FOUND, conclave_key_get(c, "k", 1, 0, &key));
+    ok(conclave_key_put(c, "k", 1, "one", 3, NULL, &written));
+    assert_int_equal(written.version, 1);
+    const struct conclave_write_options swap = {.version = 1};
+    ok(conclave_key_put(c, "k", 1, "two", 3, &swap, &written));
+    is(CONCLAVE_CONFLICT, conclave_key_put(c, "k", 1, "three", 5, &swap, &present));
+    assert_int_equal(present.version, 2);
+    assert_int_equal(present.revision, written.revision);
+    ok(conclave_key_get(c, "k", 1, 0, &key));
+    assert_string_equal(key->name, "k");
+    assert_string_equal(key->value, "two");
+    assert_int_equal(key->modified, written.revision);
+    conclave_free(key);
     is(CONCLAVE_MISMATCH, conclave_add(c, "k", 1, NULL));
     ok(conclave_add(c, "n", -7, &sum));
     ok(conclave_add(c, "n", 5, &sum));
@@ -157,73 +191,79 @@ static void keys_have_versions(void **state) {
     ok(conclave_raise(c, "n", 7, &sum));
     ok(conclave_raise(c, "n", 3, &sum));
     assert_int_equal(sum, 7);
-    ok(conclave_delete(c, "k", 0, NULL));
-    is(CONCLAVE_NOT_FOUND, conclave_delete(c, "k", 0, NULL));
+    ok(conclave_key_delete(c, "k", 1, NULL, NULL));
+    is(CONCLAVE_NOT_FOUND, conclave_key_delete(c, "k", 1, NULL, NULL));
     conclave_close(c);
+}
+
+static void copy_name(void *name, const struct conclave_result *result) {
+    ok(result->status);
+    strcpy(name, result->name);
 }
 
 static void a_prefix_is_read_page_by_page(void **state) {
     conclave_t *c = live_open();
-    struct conclave_key keys[CONCLAVE_LIST_MAX];
-    char room[CONCLAVE_ROOM_BYTES], after[CONCLAVE_NAME_MAX + 1] = "", last[256] = "";
+    char after[CONCLAVE_NAME_MAX + 1] = "", last[CONCLAVE_NAME_MAX + 1] = "";
     char value[600];
     memset(value, 'v', sizeof value);
-    uint32_t listed = 0, seen = 0, pages = 0;
-    uint64_t count = 0;
+    const struct conclave_write_options sequential = {.how = CONCLAVE_PUT_SEQUENTIAL};
     for (uint32_t i = 0; i < 20; i++) {
-        char name[CONCLAVE_NAME_MAX + 1];
-        ok(conclave_put_sequential(c, "job/", value, i % 2 ? sizeof value : 3, 0, name));
+        char name[CONCLAVE_NAME_MAX + 1] = "";
+        size_t length = i % 2 ? sizeof value : 3;
+        ok(conclave_key_put_start(c, "job/", 4, value, length, &sequential, copy_name, name));
+        soon(c, name[0]);
         assert_int_equal(strlen(name), 4 + CONCLAVE_SEQUENTIAL_DIGITS);
         assert_true(strcmp(name, last) > 0);
         strcpy(last, name);
     }
-    ok(conclave_put(c, "job", "no", 2, NULL, NULL, NULL));
-    do {
-        ok(conclave_range(c, "job/", after, false, keys, CONCLAVE_LIST_MAX, room, sizeof room,
-                          &listed, &count));
-        for (uint32_t i = 0; i < listed; i++) {
-            assert_true(strcmp(keys[i].name, after) > 0);
-            assert_int_equal(keys[i].value_length, (seen + i) % 2 ? sizeof value : 3);
-            strcpy(after, keys[i].name);
+    ok(live_put(c, "job", "no"));
+    uint32_t seen = 0, pages = 0;
+    for (bool more = true; more; pages++) {
+        const struct conclave_list_options options = {CONCLAVE_NAMED("job/"), .after = after,
+                                                      .after_length = strlen(after)};
+        const struct conclave_result *page;
+        ok(conclave_keys_list(c, &options, &page));
+        assert_int_equal(page->count, 20);
+        for (uint32_t i = 0; i < page->listed; i++) {
+            assert_true(strcmp(page->entries[i].name, after) > 0);
+            assert_int_equal(page->entries[i].value_length, (seen + i) % 2 ? sizeof value : 3);
+            strcpy(after, page->entries[i].name);
         }
-        seen += listed;
-        pages++;
-    } while (listed);
+        seen += page->listed;
+        more = page->more;
+        conclave_free(page);
+    }
     assert_int_equal(seen, 20);
-    assert_int_equal(count, 20);
     assert_true(pages > 5);
     conclave_close(c);
 }
 
 static void a_transaction_is_executed_completely_or_not_at_all(void **state) {
     conclave_t *c = live_open();
-    uint64_t lease = live_lease(c, 5000), token = 0;
-    ok(conclave_lock_acquire(c, "t-lock", lease, 0, &token));
-    struct conclave_txn_result results[4];
-    char room[CONCLAVE_ROOM_BYTES];
+    struct conclave_grant grant;
+    ok(live_lock(c, "t-lock", live_lease(c, 5000), 0, &grant));
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_LOCK, CONCLAVE_NAMED("t-lock"), .token = grant.token},
+        {CONCLAVE_DO_PUT, CONCLAVE_NAMED("t-key"), .value = "mine", .value_length = 4},
+        {CONCLAVE_DO_ADD, CONCLAVE_NAMED("t-count"), .addend = 1},
+        {CONCLAVE_DO_GET, CONCLAVE_STEP_ELSE, CONCLAVE_NAMED("t-key")}};
     for (int held = 1; held >= 0; held--) { // only the holder of the lock can write
-        struct conclave_txn txn = {0};
-        conclave_txn_if_lock(&txn, "t-lock", token);
-        conclave_txn_put(&txn, "t-key", "mine", 4, NULL);
-        conclave_txn_add(&txn, "t-count", 1);
-        conclave_txn_else(&txn);
-        conclave_txn_get(&txn, "t-key");
-        bool succeeded = !held;
-        uint32_t listed = 0;
-        ok(conclave_txn_run(c, &txn, &succeeded, results, 4, room, sizeof room, &listed));
-        assert_int_equal(succeeded, held);
-        assert_int_equal(listed, held ? 2 : 1);
-        if (held) assert_int_equal(results[1].sum, 1);
-        if (!held) assert_string_equal(results[0].value, "mine");
-        if (held) ok(conclave_lock_release(c, "t-lock", token));
+        const struct conclave_result *result;
+        ok(conclave_transact(c, steps, 4, &result));
+        assert_int_equal(result->succeeded, held);
+        assert_int_equal(result->listed, held ? 2 : 1);
+        if (held) assert_int_equal(result->results[1].sum, 1);
+        if (!held) assert_string_equal(result->results[0].value, "mine");
+        conclave_free(result);
+        if (held) ok(conclave_grant_release(&grant));
     }
-    struct conclave_txn late = {0};
-    conclave_txn_get(&late, "x");
-    conclave_txn_if_version(&late, "x", CONCLAVE_EQUAL, 0); // conditions must come first
-    is(CONCLAVE_BAD_REQUEST, conclave_txn_start(c, &late, NULL, NULL));
-    struct conclave_txn large = {0};
-    for (uint32_t i = 0; i < 40; i++) conclave_txn_get(&large, "x");
-    is(CONCLAVE_TOO_LARGE, conclave_txn_start(c, &large, NULL, NULL));
+    const struct conclave_step get = {CONCLAVE_DO_GET, CONCLAVE_NAMED("x")};
+    const struct conclave_step late[] = {get, {CONCLAVE_IF_VERSION, CONCLAVE_NAMED("x")}};
+    is(CONCLAVE_BAD_REQUEST, conclave_transact_start(c, late, 2, NULL, NULL)); // conditions first
+    static struct conclave_step many[CONCLAVE_LONG_STEPS_MAX + 1];
+    size_t count = sizeof many / sizeof *many;
+    for (size_t i = 0; i < count; i++) many[i] = get;
+    is(CONCLAVE_BAD_REQUEST, conclave_transact_start(c, many, count, NULL, NULL));
     conclave_close(c);
 }
 
@@ -262,31 +302,40 @@ static void on_event(void *context, const struct conclave_event *event) {
     (void)snprintf(log->text[log->count++], 16, "%s=%s", event->name, (const char *)event->value);
 }
 
+static enum conclave_status campaign(conclave_t *c, uint64_t lease, uint32_t priority,
+                                     const char *value, struct conclave_grant *grant) {
+    const struct conclave_grant_options options = {.lease = lease,
+                                                   .kind = CONCLAVE_LEADERSHIP,
+                                                   .policy = CONCLAVE_PREEMPT,
+                                                   .priority = priority,
+                                                   .value = value,
+                                                   .value_length = (uint32_t)strlen(value)};
+    return conclave_grant_acquire(c, "e", &options, grant);
+}
+
 static void an_election_is_watched(void **state) {
     conclave_t *a = live_open(), *b = live_open();
     uint64_t la = live_lease(a, 5000), lb = live_lease(b, 5000);
     struct log log = {0};
     struct conclave_watch watch = {
         .space = CONCLAVE_SPACE_ELECTION, .name = "e", .on_event = on_event, .context = &log};
-    uint64_t id = 0, ta = 0, tb = 0, token = 0, lease = 0;
+    uint64_t id = 0, token = 0, lease = 0;
+    struct conclave_grant ga, gb;
     ok(conclave_watch_open(a, &watch, &id));
-    struct conclave_campaign_options options = {
-        .policy = CONCLAVE_PREEMPT, .priority = 1, .value = "a", .value_length = 1};
-    ok(conclave_campaign(a, "e", la, &options, &ta));
-    ok(conclave_proclaim(a, "e", ta, "A", 1));
-    options = (struct conclave_campaign_options){
-        .policy = CONCLAVE_PREEMPT, .priority = 2, .value = "b", .value_length = 1};
-    ok(conclave_campaign(b, "e", lb, &options, &tb));
-    soon(a, !conclave_leading(a, "e", NULL));
-    assert_true(conclave_leading(b, "e", NULL));
+    ok(campaign(a, la, 1, "a", &ga));
+    ok(conclave_proclaim(a, "e", ga.token, "A", 1));
+    ok(campaign(b, lb, 2, "b", &gb));
+    soon(a, !conclave_grant_held(&ga));
+    assert_true(conclave_grant_held(&gb));
     char value[8];
     uint32_t length = sizeof value;
     ok(conclave_leader(a, "e", &token, &lease, value, &length));
-    assert_int_equal(token, tb);
+    assert_int_equal(token, gb.token);
     assert_int_equal(lease, lb);
     assert_int_equal(value[0], 'b');
-    is(CONCLAVE_NOT_HOLDER, conclave_proclaim(a, "e", ta, "x", 1));
-    ok(conclave_resign(b, "e", tb));
+    is(CONCLAVE_NOT_HOLDER, conclave_proclaim(a, "e", ga.token, "x", 1));
+    ok(conclave_resign(b, "e", gb.token));
+    assert_false(conclave_grant_held(&gb));
     is(CONCLAVE_NOT_FOUND, conclave_leader(a, "e", NULL, NULL, NULL, NULL));
     soon(a, log.count >= 5);
     static const enum conclave_what expected[] = {CONCLAVE_GRANTED, CONCLAVE_PROCLAIMED,
@@ -311,11 +360,11 @@ static void a_prefix_of_keys_is_watched(void **state) {
                                    .context = &log};
     uint64_t id = 0, lease = live_lease(c, 5000);
     ok(conclave_watch_open(c, &watch, &id));
-    struct conclave_put_options bound = {.lease = lease};
-    ok(conclave_put(c, "w/1", "x", 1, NULL, NULL, NULL));
-    ok(conclave_put(c, "v", "x", 1, NULL, NULL, NULL));
-    ok(conclave_put(c, "w/2", "y", 1, &bound, NULL, NULL));
-    ok(conclave_delete(c, "w/1", 0, NULL));
+    const struct conclave_write_options bound = {.lease = lease};
+    ok(live_put(c, "w/1", "x"));
+    ok(live_put(c, "v", "x"));
+    ok(conclave_key_put(c, "w/2", 3, "y", 1, &bound, NULL));
+    ok(conclave_key_delete(c, "w/1", 3, NULL, NULL));
     ok(conclave_lease_close(c, lease));
     soon(c, log.count >= 4);
     assert_int_equal(log.count, 4);
@@ -334,7 +383,7 @@ static void changes_of_others_directly_after_the_call_are_reported(void **state)
         struct conclave_watch watch = {
             .space = CONCLAVE_SPACE_KEY, .name = "go", .on_event = on_event, .context = &log};
         ok(conclave_watch_open(watcher, &watch, NULL));
-        ok(conclave_put(writer, "go", "1", 1, NULL, NULL, NULL));
+        ok(live_put(writer, "go", "1"));
         soon(watcher, log.count >= 1);
         conclave_close(watcher);
     }
@@ -348,7 +397,7 @@ static void a_closed_handle_makes_room_for_another(void **state) {
     ok(conclave_node_status(c, 0, &before));
     for (uint32_t i = 0; i < 50; i++) {
         conclave_t *short_lived = live_open();
-        ok(conclave_put(short_lived, "short", "1", 1, NULL, NULL, NULL));
+        ok(live_put(short_lived, "short", "1"));
         conclave_close(short_lived);
     }
     soon(c, conclave_node_status(c, 0, &after) == CONCLAVE_OK &&
@@ -359,6 +408,7 @@ static void a_closed_handle_makes_room_for_another(void **state) {
 SUITE(client_live) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(locks_are_shared_or_exclusive),
+        cmocka_unit_test(re_entry_does_not_make_a_shared_lock_exclusive),
         cmocka_unit_test(the_results_of_locks_have_only_their_numbers),
         cmocka_unit_test(a_semaphore_has_a_fixed_number_of_permits),
         cmocka_unit_test(several_locks_are_acquired_together),
