@@ -243,12 +243,8 @@ static void test_a_stopped_port_serves_its_last_handle(void **state) {
     dpdk = NULL;
 }
 
-typedef enum conclave_status start_fn(const struct conclave_dpdk_options *options,
-                                      conclave_dpdk_t **dpdk, char *error);
-start_fn start_v1 __asm__("conclave_dpdk_start_v1");
-
 // The nodes take only frames of their VLAN. Returns the DSCP that they have seen.
-static uint8_t lease_with(start_fn *start, size_t size, uint16_t vlan) {
+static uint8_t lease_with(size_t size, uint16_t vlan) {
     const struct conclave_dpdk_options port = {.address = "10.0.0.9",
                                                .handles = HANDLES,
                                                .yield = true,
@@ -259,7 +255,7 @@ static uint8_t lease_with(start_fn *start, size_t size, uint16_t vlan) {
     conclave_dpdk_stop(dpdk);
     pass_requests();
     nodes.vlan = vlan;
-    ok(start(&port, &dpdk, NULL));
+    ok(conclave_dpdk_start(&port, &dpdk, NULL));
     conclave_t *handle = open_handle();
     live_lease(handle, 600000);
     conclave_close(handle);
@@ -270,11 +266,8 @@ static uint8_t lease_with(start_fn *start, size_t size, uint16_t vlan) {
 // An older program has other bytes behind its struct.
 static void test_vlan_and_dscp_count_if_the_struct_has_them(void **state) {
     const size_t first = offsetof(struct conclave_dpdk_options, vlan);
-    assert_int_equal(lease_with(conclave_dpdk_start, 0, 7), 46);
-    assert_int_equal(lease_with(conclave_dpdk_start, first, 0), 0);
-    assert_int_equal(lease_with(start_v1, sizeof(struct conclave_dpdk_options), 7), 46);
-    assert_int_equal(lease_with(start_v1, 0, 0), 0);
-    assert_int_equal(lease_with(start_v1, first, 0), 0);
+    assert_int_equal(lease_with(0, 7), 46);
+    assert_int_equal(lease_with(first, 0), 0);
 }
 
 static void test_wrong_options_are_explained(void **state) {

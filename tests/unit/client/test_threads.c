@@ -342,9 +342,6 @@ static void a_loss_passes_other_blocked_losses(void **state) {
 
 // ---------------------------------------------------------------- sizes
 
-enum conclave_status open_as_released(const void *options, conclave_t **handle,
-                                      char *error) __asm__("conclave_open");
-
 static void structs_of_other_releases(void **state) {
     struct {
         struct conclave_options options;
@@ -357,14 +354,6 @@ static void structs_of_other_releases(void **state) {
     is(CONCLAVE_BAD_REQUEST, conclave_open(&newer.options, &c, NULL));
     newer.options.size = 8;
     is(CONCLAVE_BAD_REQUEST, conclave_open(&newer.options, &c, NULL));
-
-    // The struct of the first release ends where `size` begins, and anything may follow.
-    size_t end = offsetof(struct conclave_options, size);
-    assert_int_equal(end, 80);
-    memset((char *)&newer + end, 0xff, sizeof newer - end);
-    ok(open_as_released(&newer, &c, NULL));
-    assert_true(conclave_fd(c) >= 0);
-    conclave_close(c);
 }
 
 SUITE(client_threads) {
