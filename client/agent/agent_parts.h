@@ -104,7 +104,6 @@ struct agent_item {
         } parked;
         struct { // the steps whose failure is CONCLAVE_STALE_TOKEN
             uint32_t count;
-            bool has_others; // not all conditions are fences
             uint16_t steps[CONCLAVE_FENCES_MAX];
         } fences;
         struct {

@@ -9,8 +9,7 @@ void agent_adapt_result(const struct agent_item *item, struct conclave_result *r
         if (adds) result->sum = result->results[0].sum;
         return;
     }
-    // A cluster below feature level 13 may not name the step.
-    result->status = item->fences.has_others ? CONCLAVE_CONFLICT : CONCLAVE_STALE_TOKEN;
+    result->status = CONCLAVE_CONFLICT;
     for (uint32_t i = 0; i < item->fences.count; i++) {
         if (item->fences.steps[i] == result->step) result->status = CONCLAVE_STALE_TOKEN;
     }

@@ -23,11 +23,6 @@ static bool find_lease(const conclave_agent_t *agent, uint64_t id, uint64_t *num
 
 // ---------------------------------------------------------------- keys
 
-static bool compares_keys(const struct conclave_agent_step *step) {
-    return step->kind == CONCLAVE_IF_MODIFIED || step->kind == CONCLAVE_IF_VERSION ||
-           step->kind == CONCLAVE_IF_VALUE || step->kind == CONCLAVE_IF_RANGE;
-}
-
 static enum conclave_status send_steps(struct agent_item *item,
                                        const struct conclave_agent_step *steps, size_t count,
                                        conclave_done_fn done) {
@@ -47,7 +42,6 @@ static enum conclave_status send_steps(struct agent_item *item,
         if (from->kind == CONCLAVE_IF_GRANT) to->grant = grant_of(agent, from->number);
         if (from->kind == CONCLAVE_DO_PUT && !find_lease(agent, from->number, &to->lease))
             return CONCLAVE_NO_LEASE;
-        item->fences.has_others |= compares_keys(from);
         if (handle_is_fence(from->kind) && item->operation != CONCLAVE_AGENT_TRANSACT)
             item->fences.steps[item->fences.count++] = (uint16_t)i;
     }
@@ -128,7 +122,6 @@ enum conclave_status agent_send(struct agent_item *item, const struct conclave_a
                                 conclave_done_fn done, const char **reason) {
     enum conclave_status status;
     item->fences.count = 0;
-    item->fences.has_others = false;
     switch (call->operation) {
     case CONCLAVE_AGENT_RELEASE:
         return agent_hold_release(agent_item_find(item->agent, call->item), done, item);

@@ -46,8 +46,7 @@ bool engine_misses_nodes(const struct engine *engine); // no node answers, or no
 void engine_close(struct engine *engine);
 // To be called before engine_close(), until it returns false: closes the sessions, so that the
 // cluster has room for others. Send each datagram once, and don't wait for a reply. If a datagram
-// is lost, or if the cluster runs the first release, the sessions end when they have been idle for
-// long enough.
+// is lost, the sessions end when they have been idle for long enough.
 bool engine_close_session(struct engine *engine, struct engine_datagram *datagram);
 // To be called in a child process after fork(): session.c explains what happens to the parent's
 // leases and requests.

@@ -119,9 +119,7 @@ static uint32_t begin_fences(struct engine *engine, struct task_transaction *txn
             requests_count(&engine->requests, ENGINE_COUNT_FENCES_VOIDED);
             return i;
         }
-        if (standing != ENGINE_STANDING_EXCLUSIVE) continue;
-        step->kind = CONCLAVE_IF_EXCLUSIVE;
-        txn->shape.has_exclusive = true;
+        if (standing == ENGINE_STANDING_EXCLUSIVE) step->kind = CONCLAVE_IF_EXCLUSIVE;
     }
     if (txn->ended != CONCLAVE_NO_STEP)
         requests_count(&engine->requests, ENGINE_COUNT_FENCES_VOIDED);

@@ -438,28 +438,17 @@ const char *conclave_version(void) {
     return CONCLAVE_VERSION;
 }
 
-// The indices never change: first the older counters of the engine, then those of sealing, then the rest.
-#define SEALING_COUNTERS_FROM (ENGINE_COUNT_NOTES_REFUSED + 1u)
-
-// Makes *index one of sealing (true), or one of the engine (false).
-static bool locate_counter(uint32_t *index) {
-    if (*index < SEALING_COUNTERS_FROM) return false;
-    uint32_t count = 0;
-    while (sealing_counter_name(count)) count++;
-    bool sealing = *index - SEALING_COUNTERS_FROM < count;
-    *index -= sealing ? SEALING_COUNTERS_FROM : count;
-    return sealing;
-}
-
+// The counters of the engine come first, and then those of sealing.
 const char *conclave_client_counter_name(uint32_t index) {
-    return locate_counter(&index) ? sealing_counter_name(index) : engine_counter_name(index);
+    return index < ENGINE_COUNTERS ? engine_counter_name(index)
+                                   : sealing_counter_name(index - ENGINE_COUNTERS);
 }
 
 uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index) {
     HANDLE_READ(handle);
-    if (locate_counter(&index))
-        return handle->sealing ? sealing_counter(handle->sealing, index) : 0;
+    if (index >= ENGINE_COUNTERS)
+        return handle->sealing ? sealing_counter(handle->sealing, index - ENGINE_COUNTERS) : 0;
     if (index == ENGINE_COUNT_SENDS_FAILED) return handle->transport->sends_failed;
     if (index == ENGINE_COUNT_GSO_REFUSED) return handle->transport->gso_refused;
-    return index < ENGINE_COUNTERS ? engine_counter(handle->engine, (enum engine_counter)index) : 0;
+    return engine_counter(handle->engine, (enum engine_counter)index);
 }

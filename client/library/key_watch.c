@@ -5,7 +5,7 @@
 // value, and continues behind that put. So events stay in order without a queue.
 //
 // With `present` it first lists the keys, and then watches from the revision of the first page, like a
-// follower. It lists with RANGE, which every cluster knows, and uses SCAN where that refuses a large value.
+// follower. It lists with RANGE, and uses SCAN where that refuses a large value.
 #include "common/entry.h"
 #include "feed.h"
 #include "handle.h"

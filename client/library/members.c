@@ -13,11 +13,10 @@ static_assert(CONCLAVE_MEMBERS_MAX == WIRE_MEMBERS_MAX && CONCLAVE_VOTERS_MAX ==
               "the same numbers");
 
 static enum conclave_status ask_for_list(conclave_t *handle, struct wire_member_list *list) {
-    *list = (struct wire_member_list){0}; // the answers of earlier releases are shorter
     struct engine_result result = blocking_request(
         handle, &(struct engine_call){.op = WIRE_OP_MEMBER_CHANGE}, list, sizeof *list);
     if (result.status != WIRE_OK) return (enum conclave_status)result.status;
-    bool sound = result.value_length >= offsetof(struct wire_member_list, at_old_address) &&
+    bool sound = result.value_length >= sizeof *list &&
                  members_are_sound(&list->members, sizeof list->members);
     return sound ? CONCLAVE_OK : CONCLAVE_BAD_REQUEST;
 }

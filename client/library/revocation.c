@@ -17,29 +17,13 @@ static struct engine_result ask_about(conclave_t *handle, const char *name, stru
 
 // ---------------------------------------------------------------- standing
 
-// A leader of an earlier release tells only what its list of identities has.
-static enum conclave_status standing_from_list(conclave_t *handle, const char *name,
-                                               struct conclave_standing *standing) {
-    struct conclave_identity one = {0};
-    enum conclave_status status;
-    memcpy(one.name, name, strlen(name) - 1); // this comes before the name
-    do status = conclave_identity_next(handle, &one);
-    while (status == CONCLAVE_OK && strcmp(one.name, name) < 0);
-    standing->is_identity = status == CONCLAVE_OK && strcmp(one.name, name) == 0;
-    if (standing->is_identity) standing->revoked_before_s = one.revoked_before_s;
-    return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
-}
-
 enum conclave_status conclave_standing_get(conclave_t *handle, const char *name,
                                            struct conclave_standing *standing) {
     const struct engine_call call = {.op = WIRE_OP_ACCESS_LIST, .mode = WIRE_LIST_STANDING};
     struct wire_standing told = {0};
     struct engine_result result = ask_about(handle, name, call, &told, sizeof told);
     *standing = (struct conclave_standing){told.is_identity != 0, told.is_administrator != 0,
-                                           told.now_s != 0 ? told.now_s : (uint64_t)time(NULL),
-                                           told.before_s};
-    if (result.status == WIRE_BAD_REQUEST && result.attempts > 0)
-        return standing_from_list(handle, name, standing);
+                                           told.now_s, told.before_s};
     return (enum conclave_status)result.status;
 }
 
@@ -52,19 +36,11 @@ static struct engine_result add_revocation(conclave_t *handle, const char *name,
     return ask_about(handle, name, call, NULL, 0);
 }
 
-// A leader of an earlier release would take a lower limit too.
-static enum conclave_status raise_limit(conclave_t *handle, const char *name, uint64_t before_s,
-                                        const struct conclave_standing *standing) {
-    const struct engine_call call = {.before_s = max_u64(before_s, standing->revoked_before_s)};
-    return (enum conclave_status)add_revocation(handle, name, call).status;
-}
-
 enum conclave_status conclave_identity_revoke(conclave_t *handle, const char *name,
                                               uint64_t before_s) {
-    struct conclave_standing standing;
     if (before_s == 0) return blocking_refuse(CONCLAVE_BAD_REQUEST);
-    enum conclave_status status = conclave_standing_get(handle, name, &standing);
-    return status == CONCLAVE_OK ? raise_limit(handle, name, before_s, &standing) : status;
+    const struct engine_call call = {.before_s = before_s};
+    return (enum conclave_status)add_revocation(handle, name, call).status;
 }
 
 enum conclave_status conclave_revoke_all(conclave_t *handle, const char *name, uint64_t *before_s) {
@@ -73,13 +49,8 @@ enum conclave_status conclave_revoke_all(conclave_t *handle, const char *name, u
     if (status != CONCLAVE_OK) return status;
     struct engine_result result =
         add_revocation(handle, name, (struct engine_call){.now_s = standing.now_s});
-    status = (enum conclave_status)result.status;
-    if (status == CONCLAVE_BAD_REQUEST) { // below the level of FEATURE_FINAL_REVOCATION
-        result.before_s = wire_limit_at(standing.now_s);
-        status = raise_limit(handle, name, result.before_s, &standing);
-    }
-    if (status == CONCLAVE_OK) store(before_s, max_u64(result.before_s, standing.revoked_before_s));
-    return status;
+    return store_if_ok((enum conclave_status)result.status, before_s,
+                       max_u64(result.before_s, standing.revoked_before_s));
 }
 
 enum conclave_status conclave_revoke_fingerprint(conclave_t *handle, const char *name,

@@ -148,7 +148,7 @@ static bool follow_holder(void) {
     return true;
 }
 
-// Every identity may ask about a lease that does not exist, at every feature level.
+// Every identity may ask about a lease that does not exist.
 #define NO_SUCH_LEASE UINT64_MAX
 
 static void revoker_on_answer(void *context, const struct conclave_result *result) {

@@ -1,8 +1,7 @@
 // For operators: roles, identities, quotas and revocations. docs/operating/roles.md and revoking.md explain them.
 //
 // Each group of a cluster has its own copy of them, so make each change in all groups. These calls
-// block, and need the permission `admin`. A cluster below feature level 6 returns
-// CONCLAVE_BAD_REQUEST.
+// block, and need the permission `admin`.
 #ifndef CONCLAVE_ACCESS_H
 #define CONCLAVE_ACCESS_H
 
@@ -25,7 +24,7 @@ enum conclave_permission {
     CONCLAVE_MAY_FORCE = 8,
     CONCLAVE_MAY_MONITOR = 16, // these three only with the prefix ""
     CONCLAVE_MAY_ADMIN = 32,
-    CONCLAVE_MAY_BACKUP = 64, // `admin` includes it. A role with it needs feature level 9
+    CONCLAVE_MAY_BACKUP = 64, // `admin` includes it
 };
 const char *conclave_permission_name(enum conclave_permission permission); // "read" ...
 
@@ -85,11 +84,11 @@ enum conclave_status conclave_identity_next(conclave_t *handle, struct conclave_
 // Refuses all credentials with this name that the cluster accepts now, by the leader's clock. New ones must be
 // valid from *before_s or later, which is usually one or two seconds ahead. before_s may be NULL.
 enum conclave_status conclave_revoke_all(conclave_t *handle, const char *name, uint64_t *before_s);
-// Refuses only the credentials with this name and this key. Needs feature level 8.
+// Refuses only the credentials with this name and this key.
 enum conclave_status conclave_revoke_fingerprint(conclave_t *handle, const char *name,
                                                  uint64_t fingerprint);
 // Ends the leases of an identity one by one, also of a removed one. `ended` may be NULL, and is also set after a
-// failure. The leader must run a release that supports feature level 8.
+// failure.
 enum conclave_status conclave_revoke_leases(conclave_t *handle, const char *name, uint64_t *ended);
 
 struct conclave_revocation {
@@ -98,13 +97,13 @@ struct conclave_revocation {
     uint64_t position;                    // in the list
 };
 // Overwrites the struct with the next revocation, in no order. Begin with position 0.
-// CONCLAVE_NOT_FOUND: no more. The leader must run a release that supports feature level 8.
+// CONCLAVE_NOT_FOUND: no more.
 enum conclave_status conclave_revocation_next(conclave_t *handle,
                                               struct conclave_revocation *revocation);
 
 struct conclave_standing { // whether a name is known, and which of its credentials are revoked
     bool is_identity;
-    // In the leader's [security] administrators. An older leader does not tell it.
+    // In the leader's [security] administrators.
     bool is_administrator;
     uint64_t now_s;            // by the leader's clock if it tells that, else by this machine's
     uint64_t revoked_before_s; // the name's credentials with an earlier date are revoked

@@ -125,14 +125,13 @@ enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_
 // timeout if one is silent, and copies the snapshot and the log of the node with the newest entry.
 // `node` gets its id. The copy can lack confirmed changes, and have others that were never
 // confirmed. Its `revision` is not known, and is 0. CONCLAVE_NOT_FOUND: the nodes that answer have
-// no data. CONCLAVE_BAD_REQUEST: they run release 0.7.0 or an earlier one.
+// no data.
 enum conclave_status conclave_backup_without_leader(conclave_t *handle,
                                                     struct conclave_backup_sink *backup,
                                                     uint16_t *node);
 
 // Tells the handle's group that a backup of all groups is complete and stored, so that the health
-// check knows of it. `taken_s` is when it began, in seconds since 1970. CONCLAVE_BAD_REQUEST: the
-// cluster's feature level is below 14.
+// check knows of it. `taken_s` is when it began, in seconds since 1970.
 enum conclave_status conclave_backup_saved(conclave_t *handle, uint64_t taken_s);
 
 #ifdef __cplusplus

@@ -1,10 +1,8 @@
 // Who holds what: lists of locks and elections, and the programs behind their leases.
 //
 // Each client describes itself, and the cluster does not check that. Treat the texts like any other
-// input. They are empty if the client or the cluster runs an older release, if the lease was created
-// with conclave_lease_grant(), or if the cluster's table of pieces was full.
-//
-// A cluster of an older release answers these calls with CONCLAVE_BAD_REQUEST.
+// input. They are empty if the lease was created with CONCLAVE_OP_LEASE_GRANT or by a release
+// without notes, or if the cluster's table of pieces was full.
 #ifndef CONCLAVE_HOLDERS_H
 #define CONCLAVE_HOLDERS_H
 

@@ -1,9 +1,6 @@
 // Locks that a handle keeps until another client wants them (conclave_grant_options.keep_ms), and
 // conversions between shared and exclusive. docs/guides/kept-locks.md says when to use them.
 //
-// The calls need feature level 12, and end with CONCLAVE_BAD_REQUEST below it. The other clients of
-// the lock can be of any release.
-//
 // If the handle has kept the lock, an acquire sends no packet, and gets the same token as before. A
 // kept exclusive lock also serves shared acquires. The lock goes back as soon as it is unused
 //   - if another client wants it,

@@ -18,8 +18,7 @@
 // A call counts as one operation of its handle, and has one timeout, however many packets it needs.
 // A value of more than CONCLAVE_VALUE_MAX bytes is *large*. Besides the statuses named below, all
 // calls can end with CONCLAVE_TIMEOUT, _DENIED, _OTHER_GROUP and _SYSTEM (no memory), and changes
-// with _UNKNOWN. A call that the cluster is too old for ends with CONCLAVE_BAD_REQUEST, and
-// result.reason says so. docs/reference/keys.md has the rules and limits.
+// with _UNKNOWN. docs/reference/keys.md has the rules and limits.
 #include "../conclave.h" // before the guard, because compat.h needs this header
 
 #ifndef CONCLAVE_KEYS_H
@@ -210,8 +209,8 @@ enum conclave_status conclave_keys_watch(conclave_t *handle,
 //     if (conclave_transact(c, steps, 6, &result) == CONCLAVE_OK && result->succeeded) ...
 //     conclave_free(result);
 
-#define CONCLAVE_STEPS_MAX      1024  // that every cluster takes
-#define CONCLAVE_LONG_STEPS_MAX 8192  // from feature level 13 on
+#define CONCLAVE_STEPS_MAX      1024  // that always fit
+#define CONCLAVE_LONG_STEPS_MAX 8192  // if their names and values are short enough
 #define CONCLAVE_RANGE_KEYS_MAX 65536 // that a transaction's ranges test, and as many deleted
 #define CONCLAVE_NO_STEP        UINT32_MAX
 #define CONCLAVE_NAMED(literal) .name = "" literal, .name_length = sizeof(literal) - 1
@@ -312,15 +311,9 @@ struct conclave_txn_result {
 // (add), _NO_LEASE, _LEASE_EXPIRED, _FULL, _TOO_LARGE (ranges, bytes), _BAD_REQUEST (a name twice),
 // _BUSY. The blocking call returns such results too.
 //
-// Two cases give less. In the first, a transaction without get, add and else runs although the
-// cluster has no room for its results. In the second, the cluster is being upgraded and lacks
-// feature level 13. Versions and numbers of deleted keys can then be 0, also after a single put,
-// and the delete of a missing key can be CONCLAVE_OK. In the second case, also
-//   - more than CONCLAVE_STEPS_MAX steps are refused,
-//   - every fence can accept a shared lock,
-//   - result.step can be CONCLAVE_NO_STEP although a condition does not hold,
-//   - get, add and else need a short transaction: at most 32 steps and about 1,000 bytes, without
-//     ranges, TTLs, tags and other flags.
+// A transaction without get, add and else also runs if the cluster has no room for its results.
+// Versions and numbers of deleted keys can then be 0, also after a single put, and the delete of a
+// missing key can be CONCLAVE_OK.
 enum conclave_status conclave_transact_start(conclave_t *handle, const struct conclave_step *steps,
                                              size_t count, conclave_done_fn done, void *context);
 enum conclave_status conclave_transact(conclave_t *handle, const struct conclave_step *steps,
@@ -353,8 +346,7 @@ enum conclave_status conclave_add(conclave_t *handle, const char *name, int64_t 
 // Sets a key whose value is a decimal number to `least`, unless the number is higher already. A
 // missing key is created. The number never falls, so it can be an epoch, a checkpoint, or the
 // highest token that a storage has seen. Results: result.sum, the number now, and .revision, its
-// last change. CONCLAVE_OK, _MISMATCH (the value is not a number), _FULL, _UNKNOWN, _TIMEOUT;
-// _BAD_REQUEST while some nodes of the cluster still run an older release.
+// last change. CONCLAVE_OK, _MISMATCH (the value is not a number), _FULL, _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, int64_t least,
                                           conclave_done_fn done, void *context);
 enum conclave_status conclave_raise(conclave_t *handle, const char *name, int64_t least,
@@ -382,8 +374,7 @@ enum conclave_status conclave_decisions_start(conclave_t *handle, const char *pr
 // Deletes an old decision to make room for others, if it has this revision; 0: any revision. The
 // name stays closed for a while: clients that propose a value for it, or read it, get
 // CONCLAVE_COMPACTED (see docs/reference/semantics.md). Result: result.revision. CONCLAVE_OK,
-// _NOT_FOUND, _CONFLICT (result.revision is the decision's revision), _BAD_REQUEST (upgrade all
-// nodes of the cluster first), _UNKNOWN, _TIMEOUT.
+// _NOT_FOUND, _CONFLICT (result.revision is the decision's revision), _UNKNOWN, _TIMEOUT.
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,
                                            conclave_done_fn done, void *context);
 // *decided_length: set it to the size of your buffer `decided`. The call replaces it with the

@@ -49,7 +49,7 @@ struct conclave_health { // what a node reports about its disk and the other nod
     bool certificate_ends_soon; // within 30 days and a quarter of its lifetime, or within an hour
     const char *security;       // "open", "both" or "sealed": the frames that it serves
     uint32_t closed_ms;         // leader only: after a restore, no lock is granted for this time
-    uint32_t certificate_end_s; // in seconds since 1970. 0: it has none, or runs an older release
+    uint32_t certificate_end_s; // in seconds since 1970. 0: it has none
 };
 
 struct conclave_release { // the program that a node runs
@@ -85,8 +85,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
                                             uint32_t *listed, uint64_t *count);
 
 // Reads the settings that should be the same on all nodes. result.value has one line for each, such
-// as "[raft] election = 150ms". CONCLAVE_OK, _BAD_REQUEST (the node runs an older release),
-// _TIMEOUT.
+// as "[raft] election = 150ms". CONCLAVE_OK, _TIMEOUT.
 enum conclave_status conclave_node_settings_start(conclave_t *handle, uint32_t endpoint,
                                                   conclave_done_fn done, void *context);
 

@@ -264,7 +264,7 @@ struct engine_lease_options {
     uint64_t ttl_ms;    // of a new lease
     uint64_t margin_ms; // 0: 1 ms + TTL/20, at most 1 s
     uint64_t delay_ms;  // lock-delay of a new lease
-    const char *note;   // of a new lease; it is left out if the cluster is too old for notes
+    const char *note;   // of a new lease
     uint16_t note_length;
     conclave_lost_fn lost;
     void *lost_context;
@@ -294,8 +294,7 @@ struct engine_watch_options { // conclave/watch.h describes watches
     void *context;
     bool parts; // also report the parts of large values: WIRE_WHAT_PART and WIRE_WHAT_DROPPED
     // Only for WIRE_SPACE_KEY. A *mirror* is a watch that feeds a local copy of the keys. It
-    // reports parts, and all readable internal keys, whatever its prefix. It asks the leader if it
-    // can, and waits until the cluster has FEATURE_COMMITS.
+    // reports parts, and all readable internal keys, whatever its prefix. It asks the leader if it can.
     bool mirrors;
     // May be NULL. Called after each burst of events, and whenever a node answers without events. A
     // mirror gets such an answer at its start, and after each change of any key or access right.
@@ -306,7 +305,6 @@ struct engine_watch_options { // conclave/watch.h describes watches
 
 // ---------------------------------------------------------------- counters
 
-// Programs know these numbers from conclave_client_counter(), so add new counters at the end.
 enum engine_counter {
     ENGINE_COUNT_DATAGRAMS_SENT,
     ENGINE_COUNT_DATAGRAMS_RECEIVED,
@@ -339,9 +337,8 @@ enum engine_counter {
     ENGINE_COUNT_EVENTS_STALE,
     ENGINE_COUNT_POLLS, // questions whether a queued acquire has been granted
     ENGINE_COUNT_GRANTS_BY_POLL,
-    ENGINE_COUNT_REENTRIES,   // acquires of a lock that the caller held already
-    ENGINE_COUNT_TAKEN,       // grants that were taken away although their leases were alive
-    ENGINE_COUNT_RETRIES_ALL, // of acquiring several locks at once
+    ENGINE_COUNT_REENTRIES, // acquires of a lock that the caller held already
+    ENGINE_COUNT_TAKEN,     // grants that were taken away although their leases were alive
     ENGINE_COUNT_WATCH_QUESTIONS,
     ENGINE_COUNT_WATCH_EVENTS,
     ENGINE_COUNT_WATCH_REPEATED, // events that arrived again and were not reported
@@ -355,12 +352,10 @@ enum engine_counter {
     ENGINE_COUNT_GSO_LOST,         // GSO batches of which a node seems to have got only the start
     ENGINE_COUNT_POLLS_HELD,       // delayed by the rate limit on polls
     ENGINE_COUNT_MEMBERS_LEARNED,  // tables of members
-    ENGINE_COUNT_RELAYS,        // times that a follower was asked to pass requests on, for a second
-    ENGINE_COUNT_PROBES,        // frames that test whether long frames reach a node
-    ENGINE_COUNT_PATHS_NARROW,  // paths found to have a small MTU, so frames are sent in halves
-    ENGINE_COUNT_NOTES_REFUSED, // descriptions of a lease's holder, by a cluster that is too old
-    // In conclave_client_counter(), the counters of sealing come before these.
-    ENGINE_COUNT_ORPHANS,           // acquires that ended without a final answer (orphan.c)
+    ENGINE_COUNT_RELAYS,       // times that a follower was asked to pass requests on, for a second
+    ENGINE_COUNT_PROBES,       // frames that test whether long frames reach a node
+    ENGINE_COUNT_PATHS_NARROW, // paths found to have a small MTU, so frames are sent in halves
+    ENGINE_COUNT_ORPHANS,      // acquires that ended without a final answer (orphan.c)
     ENGINE_COUNT_ORPHANS_GRANTED,   // ... and had been granted, so the engine released them
     ENGINE_COUNT_ORPHANS_REFUSED,   // ... that the engine was not allowed to withdraw
     ENGINE_COUNT_DENIALS_POSTPONED, // of revoked credentials (revoked.c)
@@ -373,7 +368,6 @@ enum engine_counter {
     ENGINE_COUNT_HANDSHAKES_REPEATED, // steps that got no answer
     ENGINE_COUNT_GSO_REFUSED,         // always 0 here: the transport counts them
     ENGINE_COUNT_FEED_GAPS,           // frames of a watch that were lost, or came out of order
-    ENGINE_COUNT_FEEDS_REFUSED,       // watches with answers of several frames, by an old node
     ENGINE_COUNT_COMMITS_REPEATED,    // because they had overtaken a part of their upload
     ENGINE_COUNT_UPLOADS_REPEATED,    // commits that began again, because a part was missing
     ENGINE_COUNT_UPLOADS_DROPPED,     // after a refusal
@@ -388,11 +382,8 @@ enum engine_counter {
     ENGINE_COUNT_FENCES_VOIDED,         // writes with the token of a hold that had ended
     ENGINE_COUNT_WATCH_PAUSES,          // questions that had to wait for the caller
     ENGINE_COUNT_ABANDONED,             // operations that the program gave up; see engine_note()
-    ENGINE_COUNT_LEVEL_QUESTIONS,       // requests that test the cluster's feature level
-    ENGINE_COUNT_TRANSACTIONS_EMULATED, // sent in an older form, for an older cluster
     ENGINE_COUNT_TRANSACTIONS_TOO_NEW,  // refused, because the cluster is too old
     ENGINE_COUNT_TRANSACTIONS_REPEATED, // because a key changed between two of their requests
-    ENGINE_COUNT_CONDITIONS_TESTED,     // to find out which one has failed
     ENGINE_COUNT_RESULTS_OMITTED,       // transactions that ran without results, for lack of room
     ENGINE_COUNT_RESULTS_LOST,          // of actions, which could not be read
     ENGINE_COUNT_READS_REPEATED,        // because a large value was gone

@@ -261,15 +261,6 @@ void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
     claim_wake_at(claim, locks->requests->now_ns); // it may have been cancelled meanwhile
 }
 
-// A shared hold listens only so that later readers don't join it while a writer waits. A cluster
-// below FEATURE_KEPT_LOCKS refuses that.
-static bool can_do_without_flags(const struct engine_locks *locks, const struct engine_claim *claim,
-                                 const struct engine_result *answer) {
-    return answer->status == WIRE_BAD_REQUEST && claim->hold && !claim->converts &&
-           claim->acquire_flags.bits == WIRE_ACQUIRE_LISTEN &&
-           !hold_find(locks, claim->hold)->user.on_wanted;
-}
-
 // Is this all that claim_granted() has to do for the answer to the claim's own request: list the
 // grant, free the claim, and pass the answer on? It is for one name, and has not been in any queue.
 static bool is_simply_granted(const struct engine_locks *locks, const struct engine_claim *claim) {
@@ -284,9 +275,6 @@ OUT_OF_LINE static void claim_take_answer(struct engine_locks *locks, struct eng
         claim_granted(locks, claim, result);
     } else if (result->status == WIRE_QUEUED) {
         claim_queued(locks, claim, result);
-    } else if (can_do_without_flags(locks, claim, result)) {
-        claim->acquire_flags.bits = 0;
-        claim_request_late(locks, claim);
     } else if (keep_relieve_cluster(locks, result) && claim->name.space == WIRE_SPACE_LOCK) {
         claim_request_late(locks, claim);
     } else {
@@ -502,6 +490,7 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
     claim->mode = options->mode;
     claim->permits = options->permits;
     claim->acquire_flags = options->acquire_flags;
+    // A shared hold listens so that later readers don't join it while a writer waits.
     if (options->user && options->space == WIRE_SPACE_LOCK &&
         (options->user->on_wanted || options->mode == WIRE_MODE_SHARED))
         claim->acquire_flags.bits |= WIRE_ACQUIRE_LISTEN;
@@ -711,8 +700,6 @@ void claim_tick(struct engine_locks *locks, struct timer *timer) {
         cancel_claim(locks, claim);
     } else if (claim->state == CLAIM_LOCAL) {
         local_tick(locks, claim);
-    } else if (claim->state == CLAIM_WATCHING) {
-        acquire_all_tick(locks, claim);
     } else if (claim_is_queued(claim) && claim_is_due(claim, claim->deadline_ns)) {
         time_out_queued_claim(locks, claim);
     } else if (claim->state == CLAIM_QUEUED && claim_is_due(claim, claim->poll_ns)) {

@@ -304,26 +304,9 @@ void lease_tick(struct engine_locks *locks, struct timer *timer) {
 
 // ---------------------------------------------------------------- opening and closing
 
-static void lease_on_opened(void *context, const struct engine_result *answer);
-
-// A cluster below feature level 5 refuses notes. The refused request has just freed its slot.
-static void grant_without_note(struct engine_lease *lease) {
-    struct engine_call call = {.op = WIRE_OP_LEASE_GRANT,
-                               .urgent = true,
-                               .delay_ms = lease->delay_ms,
-                               .ttl_ms = lease->ttl_ms};
-    lease->noted = false;
-    lease->renewal = request_create(lease->locks->requests, &call, true, lease_on_opened, lease);
-    requests_count(lease->locks->requests, ENGINE_COUNT_NOTES_REFUSED);
-}
-
 static void lease_on_opened(void *context, const struct engine_result *answer) {
     struct engine_lease *lease = context;
     struct engine_locks *locks = lease->locks;
-    if (answer->status == WIRE_BAD_REQUEST && lease->noted) {
-        grant_without_note(lease);
-        return;
-    }
     struct engine_result result = *answer;
     engine_done_fn done = lease->done;
     void *done_context = lease->context;
@@ -386,7 +369,6 @@ uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_option
         .margin_ms = options->margin_ms,
         .delay_ms = (uint32_t)options->delay_ms,
         .adopted = !grant,
-        .noted = options->note_length > 0,
         .renewal = request,
         .lost = options->lost,
         .lost_context = options->lost_context,

@@ -86,9 +86,6 @@ bool claim_any_has_lease(struct engine_locks *locks, uint64_t lease);
 void claim_lease_closing(struct engine_locks *locks, uint64_t lease);
 void claim_close_all(struct engine_locks *locks);
 
-// ---- acquire_all.c
-void acquire_all_tick(struct engine_locks *locks, struct engine_claim *claim);
-
 // ---- orphan.c
 // The claim is about to end with this result, but the cluster may still have it. The new orphan
 // takes over the claim's list of locks.

@@ -22,7 +22,6 @@ enum claim_state {
     CLAIM_QUEUED,    // waits in the cluster's queue
     CLAIM_POLLING,   // the same, and the engine is asking whether it has been granted
     CLAIM_CANCELLING,
-    CLAIM_WATCHING,  // several locks, old cluster: watches the lock that another client holds
     CLAIM_ABANDONED, // after fork(): left to the parent. The next tick reports WIRE_UNKNOWN
 };
 
@@ -40,10 +39,9 @@ struct engine_claim {
     bool ends_hold;          // a conversion up whose hold has been released
     bool has_no_caller;      // a conversion up that its caller gave up; it is being cancelled
     bool begins_again;       // as has_no_caller, but a new caller waits for its end
-    bool tries_repeatedly;   // several locks: the cluster is too old to queue for them
     uint8_t lock_count;      // the locks in `wanted`. 0: a single lock, in `name`
     uint8_t reserved_grants; // slots for its grants; 0 in CLAIM_LOCAL
-    uint8_t blocking;        // several locks: index of the last one found taken
+    uint8_t blocking;        // several locks: index of one that was not free
     uint16_t wanted_length;
     uint16_t permits;
     uint64_t session;  // of the request
@@ -222,7 +220,6 @@ struct engine_lease {
     uint32_t delay_ms;
     bool process_copied; // after fork() or cloning: the other copy may go on using the lease
     bool adopted;        // another handle has opened the lease, and may still use it
-    bool noted;          // the open LEASE_GRANT has a note
     bool listens;        // some of its grants may have acquire flags
     bool is_given_up;    // reported as lost before its tick, so no reply may extend it
     bool unchecked;      // the check of one of its grants was refused

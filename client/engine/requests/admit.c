@@ -32,7 +32,7 @@ void admit_take_cluster(void *context, const struct engine_result *result) {
     requests->learn_request = NULL;
     if (result->status != WIRE_OK || result->value_length < sizeof(struct wire_status)) return;
     const struct wire_status *status = result->value;
-    members_note_status(requests, status, result->value_length);
+    members_note_status(requests, status);
     if (wire_group_number(requests->group) != 0) return; // it named the leader of the first group
     (void)route_note_term(requests, status->term, status->leader_endpoint);
     if (requests->leader_confirmed == ROUTE_MAX)

@@ -13,8 +13,7 @@
 
 #define ASK_NS       SECOND_NS
 #define ASK_SOON_NS  (200 * MS_NS)
-#define ASK_OLDER_NS (10 * SECOND_NS) // a cluster without a table may have been upgraded
-#define MOVING_NS    (5 * SECOND_NS)  // a member that has been silent for longer is just down
+#define MOVING_NS    (5 * SECOND_NS) // a member that has been silent for longer is just down
 #define TRY_AGAIN_NS (5 * SECOND_NS)
 
 static bool member_may_be_moving(const struct engine_requests *requests) {
@@ -33,7 +32,6 @@ static void on_members(void *context, const struct engine_result *result) {
         return;
     const struct wire_members *table = result->value;
     retired_note_table(requests, table);
-    requests->members.supported = true;
     bool changes = table->version != requests->members.version || member_may_be_moving(requests);
     requests->members.ask_ns = requests->members.asked_ns + (changes ? ASK_SOON_NS : ASK_NS);
     requests->members.version = table->version;
@@ -53,29 +51,20 @@ void members_begin(struct engine_requests *requests) {
     requests->members.ask_ns = requests->now_ns + ASK_NS;
 }
 
-void members_note_status(struct engine_requests *requests, const struct wire_status *status,
-                         uint32_t bytes) {
-    const struct wire_health *health = (const void *)(status + 1);
-    // A node that has lost its data tells level 0, but a cluster that has had a table keeps one.
-    requests->members.supported =
-        requests->members.version != 0 ||
-        (bytes >= sizeof *status + sizeof *health && health->level >= FEATURE_MEMBERS);
+void members_note_status(struct engine_requests *requests, const struct wire_status *status) {
     if (status->nodes > requests->options.endpoint_count) members_suspect(requests);
 }
 
-// A handle that was given the cluster's id has not asked for a status, and knows nothing before its
-// first question.
-static bool may_have_table(const struct engine_requests *requests) {
-    if (requests_agree(requests)) return false;
-    return requests->members.supported ||
-           (requests->options.cluster != 0 && requests->members.asked_ns == 0);
+// A question needs the cluster's id. The members of the Byzantine mode never change.
+static bool may_ask(const struct engine_requests *requests) {
+    return requests->cluster != 0 && !requests_agree(requests);
 }
 
 // If no node answers, there is nobody to ask sooner.
 void members_suspect(struct engine_requests *requests) {
     struct engine_members *members = &requests->members;
     uint64_t soon_ns = members->asked_ns != 0 ? members->asked_ns + ASK_SOON_NS : 0;
-    if (may_have_table(requests) && soon_ns < members->ask_ns && !route_misses_nodes(requests)) {
+    if (may_ask(requests) && soon_ns < members->ask_ns && !route_misses_nodes(requests)) {
         members->ask_ns = soon_ns;
         requests_wake_at(requests, soon_ns);
     }
@@ -87,7 +76,7 @@ void members_ask(struct engine_requests *requests, uint32_t endpoint) {
     if (members->request) request_cancel(requests, members->request);
     members->asked_ns = requests->now_ns;
     members->endpoint = endpoint;
-    members->ask_ns = requests->now_ns + (members->supported ? ASK_NS : ASK_OLDER_NS);
+    members->ask_ns = requests->now_ns + ASK_NS;
     struct engine_call call = {
         .op = WIRE_OP_MEMBERS, .endpoint = endpoint, .timeout_ns = RETRY_NS_MAX};
     members->request = request_create(requests, &call, false, on_members, requests);
@@ -125,7 +114,7 @@ void members_note_version(struct engine_requests *requests, uint64_t version) {
 }
 
 void members_tick(struct engine_requests *requests) {
-    if (may_have_table(requests) && requests_is_due(requests, requests->members.ask_ns)) {
+    if (may_ask(requests) && requests_is_due(requests, requests->members.ask_ns)) {
         members_ask(requests, node_to_ask(requests));
         requests_wake_at(requests, requests->members.ask_ns);
     }

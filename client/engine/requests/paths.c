@@ -19,8 +19,7 @@ void paths_suspect(struct engine_requests *requests, uint32_t endpoint) {
     struct engine_paths *paths = &requests->paths;
     uint64_t *probed_ns = &requests->endpoints[endpoint].probed_ns;
     bool lately = *probed_ns != 0 && requests->now_ns - *probed_ns < PROBE_AGAIN_NS;
-    if (!requests->members.supported || paths->probes > 0 || lately)
-        return; // older nodes don't answer
+    if (requests->cluster == 0 || paths->probes > 0 || lately) return;
     *probed_ns = paths->due_ns = requests->now_ns;
     paths->endpoint = endpoint;
     paths->probes = 2 * ROUNDS;
@@ -31,7 +30,7 @@ void paths_suspect(struct engine_requests *requests, uint32_t endpoint) {
 // silent.
 static uint64_t unreachable_from_ns(const struct engine_requests *requests, uint64_t hint) {
     uint32_t leader = hint != 0 ? route_find(requests, hint) : ROUTE_MAX;
-    if (!requests->members.supported || leader == ROUTE_MAX) return NEVER;
+    if (leader == ROUTE_MAX) return NEVER;
     const struct engine_endpoint *endpoint = &requests->endpoints[leader];
     return endpoint->silent >= ROUTE_SILENT ? endpoint->heard_ns + UNREACHABLE_NS : NEVER;
 }

@@ -188,8 +188,7 @@ bool route_leader_answered(struct engine_requests *requests, uint32_t endpoint);
 
 // ---- members.c
 void members_begin(struct engine_requests *requests);
-void members_note_status(struct engine_requests *requests, const struct wire_status *status,
-                         uint32_t bytes);
+void members_note_status(struct engine_requests *requests, const struct wire_status *status);
 void members_note_version(struct engine_requests *requests, uint64_t version); // of the leader
 void members_suspect(struct engine_requests *requests); // the members may have changed
 void members_ask(struct engine_requests *requests, uint32_t endpoint); // when it is due

@@ -95,11 +95,7 @@ const char *problem_sentence(const struct engine_requests *requests) {
         [TROUBLE_CLUSTER] = "An endpoint belongs to another cluster: check the list of endpoints "
                             "and the cluster id.",
         [TROUBLE_NO_BACKUP] = LACKS("backup", ", which is part of 'admin'"),
-        [TROUBLE_TOO_OLD] =
-            "The cluster is too old for this request: upgrade all nodes to the release of this "
-            "client. "
-            "'conclave status' must show feature level 10 for large values, TTLs and long "
-            "transactions, 11 for a put that begins anew, and 12 for kept locks and conversions.",
+        [TROUBLE_TOO_OLD] = PROBLEM_TOO_OLD,
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
     if (requests->trouble == TROUBLE_BUSY && requests_agree(requests))

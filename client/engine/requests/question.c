@@ -1,4 +1,4 @@
-// Asks a node for the events of a name (WATCH or FEED), and reads the answer.
+// Asks a node for the events of a name, and reads the answer.
 #include "requests.h"
 
 struct engine_request *watch_ask(struct engine_requests *requests,
@@ -8,10 +8,10 @@ struct engine_request *watch_ask(struct engine_requests *requests,
     if (answer_timeout_ns == 0)
         answer_timeout_ns = RETRY_NS_FIRST + round_trip_timeout_ns(requests);
     struct engine_call call = {
-        .op = question->frames > 0 ? WIRE_OP_FEED : WIRE_OP_WATCH,
+        .op = WIRE_OP_FEED,
         .count = question->frames,
         .value = &question->feed,
-        .value_length = question->frames > 0 ? sizeof question->feed : 0,
+        .value_length = sizeof question->feed,
         .mode = (uint8_t)(question->name->space | (question->prefix ? WIRE_WATCH_PREFIX : 0)),
         .endpoint = requests_agree(requests) ? ROUTE_MAX : question->endpoint,
         .name = question->name->text,

@@ -95,12 +95,15 @@ static bool note_refusal(struct engine_requests *requests, const struct wire_rep
     return true;
 }
 
-// The engine sends only valid requests. So if a node refuses one before the log, it lacks the
-// feature.
+// The engine checks the fields of a request. So if a node refuses one before the log, it lacks the
+// feature. Only for members and access does the node know more rules.
 static bool is_too_new(const struct engine_request *request, const struct wire_reply *reply) {
     const struct wire_request *wire = &request->wire;
     if (reply->status != WIRE_BAD_REQUEST || reply->index != 0) return false;
-    return wire_request_level(wire) >= FEATURE_COMMITS ||
+    if (wire->op == WIRE_OP_MEMBER_CHANGE || wire->op == WIRE_OP_ACCESS_CHANGE ||
+        wire->op == WIRE_OP_ACCESS_LIST)
+        return false;
+    return wire_request_level(wire) > 0 ||
            (wire->op == WIRE_OP_LEASE_GRANT && wire->ttl_ms > WIRE_TTL_MS_MAX);
 }
 

@@ -57,7 +57,6 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
     requests->now_ns = now_ns;
     early_copy_begin(requests);
     members_begin(requests);
-    requests->members.supported = requests_agree(requests); // and so are probes
     requests->random = options->seed;
     requests->sessions->nonce = options->nonce;
     // Replies to an earlier client with the same address must not match these requests.

@@ -187,6 +187,11 @@ void abandoned_add(struct engine_requests *requests, uint64_t session, uint64_t 
 // True: that moment has not come yet.
 bool abandoned_may_run(const struct engine_requests *requests, uint64_t session, uint64_t sequence);
 
+// ---- problem.c
+#define PROBLEM_TOO_OLD                                                                            \
+    "The cluster's feature level is too low for this request: upgrade all nodes to the release "   \
+    "of this client. 'conclave upgrade status' shows what holds the level back."
+
 // ---- question.c
 struct watch_question { // what has happened to this name since this position?
     const struct engine_name *name;
@@ -196,7 +201,7 @@ struct watch_question { // what has happened to this name since this position?
     uint64_t number; // of the next event within that revision
     uint64_t wait_ms;
     uint64_t answer_timeout_ns; // for the answer, after the wait. 0: the usual
-    uint16_t frames;            // the most replies to a FEED. 0: the question is a WATCH, with one
+    uint16_t frames;            // the most replies
     struct wire_feed_question feed;
 };
 struct engine_request *watch_ask(struct engine_requests *requests,

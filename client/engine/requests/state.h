@@ -32,8 +32,7 @@ struct engine_endpoint {
     bool member;          // in the newest table that the engine has seen
     struct path path;     // whether long frames get through
     uint64_t probed_ns;
-    uint64_t proof;        // a cookie from the node, which shows it that our address is real
-    uint64_t feed_from_ns; // the node has refused FEED, and gets WATCH until then
+    uint64_t proof; // a cookie from the node, which shows it that our address is real
     // subscription.c
     uint64_t subscribe_ns;    // when the engine next subscribes at this node
     uint32_t subscribe_tries; // without an answer
@@ -59,9 +58,8 @@ struct engine_paths {        // paths.c: paths with a small MTU, and leaders tha
     _Alignas(8) uint8_t joined[WIRE_FRAME_MAX]; // a frame that has arrived in halves
 };
 
-struct engine_members { // members.c
-    bool supported;     // the cluster has a table of members, and its nodes know probes and relays
-    uint64_t version;   // of the table that the endpoints are marked by. 0: none
+struct engine_members {             // members.c
+    uint64_t version;               // of the table that the endpoints are marked by. 0: none
     uint64_t asked_ns, ask_ns;      // of the last question, and of the next
     uint32_t endpoint;              // that was asked last
     struct engine_request *request; // or NULL

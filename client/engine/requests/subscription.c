@@ -3,14 +3,13 @@
 // and the leader repeats its events until the engine acknowledges them.
 //
 // These messages are no requests: a node that is down must not look like trouble. Without a
-// subscription at the leader, as with nodes of 0.7.0, claims and renewals find out what was missed.
+// subscription at the leader, claims and renewals find out what was missed.
 #include "private.h"
 
 #define RENEW_NS     (5 * SECOND_NS) // a node keeps it for 10 s
-#define OLD_NODE_NS  (30 * SECOND_NS)
-#define FOLLOWERS_NS (10 * MS_NS)  // a program that ends at once needs no channels to them
-#define TRIES_MAX    3u            // then the node is taken to have forgotten it
-#define LEADER_NS    (750 * MS_NS) // below a second, even with the jitter's quarter
+#define FOLLOWERS_NS (10 * MS_NS)    // a program that ends at once needs no channels to them
+#define TRIES_MAX    3u              // then the node is taken to have forgotten it
+#define LEADER_NS    (750 * MS_NS)   // below a second, even with the jitter's quarter
 
 // An acknowledgement of its own would delay each hand-over of a busy lock. So it waits this long
 // for a request, once so many events in a row were followed by one. The program may not drive its
@@ -85,11 +84,8 @@ void subscription_reply(struct engine_requests *requests, uint32_t from,
         requests_count(requests, ENGINE_COUNT_DROP_STALE);
         return;
     }
-    if (endpoint->subscribe_tries > 0) { // otherwise the node only tells of a new leader
-        uint64_t pause_ns =
-            reply->status == WIRE_BAD_REQUEST ? OLD_NODE_NS : renewal_ns(requests, from);
-        endpoint->subscribe_ns = requests_routine_time(requests, pause_ns);
-    }
+    if (endpoint->subscribe_tries > 0) // otherwise the node only tells of a new leader
+        endpoint->subscribe_ns = requests_routine_time(requests, renewal_ns(requests, from));
     endpoint->subscribe_tries = 0;
     set_generation(requests, from, reply->status == WIRE_OK ? reply->detail : 0);
     if (reply->status != WIRE_OK || reply->term == 0) return;

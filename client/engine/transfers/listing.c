@@ -1,4 +1,4 @@
-// Reads a page of keys: a prefix with RANGE, which every cluster knows, and a range with SCAN.
+// Reads a page of keys: a prefix with RANGE, and a range with SCAN.
 // A page ends before a large value. If it would begin with one, it has only that key.
 #include "common/entry.h"
 #include "task.h"

@@ -1,7 +1,7 @@
 // Reads a key of any size. GET has the exact answer, but refuses a large value, and lacks the tag
 // and the deadline. A SCAN of the name has these, and the upload with the large value. But it finds
-// nothing if the caller may not read the key, or if the key belongs to another group, and older
-// clusters refuse it. So each of them follows the other when that is not enough.
+// nothing if the caller may not read the key, or if the key belongs to another group. So each of
+// them follows the other when that is not enough.
 #include "common/entry.h"
 #include "task.h"
 
@@ -85,10 +85,9 @@ static void on_key(void *context, const struct engine_result *answer) {
     bool found = answer->status == WIRE_OK && entry_next(answer, &at, &lookup->key, &large);
     lookup->index = answer->index;
     if (!task->changes_keys) task->result.round_trip_us = answer->round_trip_ns / US_NS;
-    if (scanned) lookup->cannot_scan = answer->status == WIRE_BAD_REQUEST;
-    if (found && (scanned || lookup->cannot_scan || !(lookup->flags & CONCLAVE_READ_DEADLINE)))
+    if (found && (scanned || !(lookup->flags & CONCLAVE_READ_DEADLINE)))
         take_key(task, large);
-    else if (scanned && (answer->status == WIRE_OK || lookup->cannot_scan))
+    else if (scanned && answer->status == WIRE_OK)
         ask_again(task, WIRE_OP_GET);
     else if (answer->status == WIRE_OK || answer->status == WIRE_TOO_LARGE)
         ask_again(task, WIRE_OP_SCAN);

@@ -8,7 +8,7 @@
 // ---------------------------------------------------------------- decoding
 
 // Reads the result at *at, and moves *at behind it. CONCLAVE_TOO_LARGE: the value of the get is
-// elsewhere. Unless the form is PLAN_TXN, *large says where.
+// large, and *large says where it is.
 static struct conclave_txn_result decode(const struct task_transaction *txn, uint8_t kind,
                                          uint32_t *at, struct wire_large *large) {
     const struct conclave_txn_result missing = {.status = CONCLAVE_UNKNOWN, .value = ""};
@@ -26,8 +26,8 @@ static struct conclave_txn_result decode(const struct task_transaction *txn, uin
                                          .sum = sums ? (int64_t)wire.number : 0,
                                          .value = ""};
     if (kind != CONCLAVE_DO_GET || wire.status != WIRE_OK) return result;
-    struct conclave_entry key = {.value = rest.value, .value_length = rest.value_length};
-    if (txn->form != PLAN_TXN && !entry_next(&rest, &(uint32_t){0}, &key, large)) return missing;
+    struct conclave_entry key;
+    if (!entry_next(&rest, &(uint32_t){0}, &key, large)) return missing;
     if (!key.value) {
         result.status = CONCLAVE_TOO_LARGE;
         return result;
@@ -103,8 +103,7 @@ static bool write_results(struct key_task *task, struct scratch *scratch,
         }
         if (result->status == CONCLAVE_TOO_LARGE || result->status == CONCLAVE_UNKNOWN)
             task_note(task, ENGINE_COUNT_RESULTS_LOST);
-        if (txn->form == PLAN_TXN && kind != CONCLAVE_DO_GET && result->status == CONCLAVE_OK)
-            task->result.count++;
+        if (txn->form == PLAN_TXN && result->status == CONCLAVE_OK) task->result.count++;
     }
     return true;
 }
@@ -165,28 +164,12 @@ static uint16_t fetch_value(struct key_task *task, struct wire_large large) {
     char *value = scratch_allocate(&task->scratch, large.length + 1u);
     if (!value) return TASK_NO_MEMORY;
     value[large.length] = 0;
-    status = (txn->pins && !only_gets(txn) ? fetch_pinned_start : fetch_start)(
+    status = (only_gets(txn) ? fetch_start : fetch_pinned_start)(
         task->transfers, get->name, (uint32_t)get->name_length, large, value, order);
     if (status != WIRE_OK) return status;
     txn->notes[txn->cursor].value = value;
     txn->notes[txn->cursor].value_length = large.length;
     return WIRE_OK;
-}
-
-// TXN only gives the revision. The key still has the value if it still has that revision.
-static void outcome_on_key(struct key_task *task, uint16_t status,
-                           const struct conclave_entry *key) {
-    struct task_transaction *txn = &task->transaction;
-    struct step_note *note = &txn->notes[txn->cursor++];
-    char *value = key && key->modified == txn->wanted_revision
-                      ? scratch_allocate(&task->scratch, key->value_length + 1u)
-                      : NULL;
-    if (value) {
-        value[key->value_length] = 0;
-        note->value = memcpy(value, key->value, key->value_length);
-        note->value_length = key->value_length;
-    }
-    read_values(task);
 }
 
 static void read_values(struct key_task *task) {
@@ -195,17 +178,9 @@ static void read_values(struct key_task *task) {
         const struct conclave_step *step = &txn->steps[txn->cursor];
         struct wire_large large = {0};
         struct conclave_txn_result result = decode(txn, step->kind, &txn->results_at, &large);
-        if (result.status != CONCLAVE_TOO_LARGE) continue;
-        txn->wanted_revision = result.revision;
-        uint16_t status = txn->form == PLAN_TXN
-                              ? lookup_start(task, step->name, step->name_length, 0, outcome_on_key)
-                              : fetch_value(task, large);
-        if (status == WIRE_OK) return;
+        if (result.status == CONCLAVE_TOO_LARGE && fetch_value(task, large) == WIRE_OK) return;
     }
-    if (task->result.succeeded || txn->failed)
-        transaction_end(task, WIRE_OK);
-    else
-        emulate_find_failed(task);
+    transaction_end(task, WIRE_OK);
 }
 
 // ---------------------------------------------------------------- the answer
@@ -237,14 +212,14 @@ void outcome_take(struct key_task *task, const struct engine_result *answer) {
     struct wire_outcome outcome = {.failed = WIRE_NONE_FAILED};
     uint32_t head = txn->form == PLAN_RESULTS ? sizeof outcome : 0;
     if (head > 0 && answer->value_length >= head) memcpy(&outcome, answer->value, head);
+    if (txn->form == PLAN_TXN && answer->succeeded != 1) outcome.failed = 0; // its only condition
     if (answer->value_length < head || answer->value_length > sizeof task->answer ||
         (outcome.failed != WIRE_NONE_FAILED && outcome.failed >= txn->shape.conditions)) {
         transaction_end(task, WIRE_UNKNOWN);
         return;
     }
-    bool holds =
-        txn->form == PLAN_TXN ? answer->succeeded == 1 : outcome.failed == WIRE_NONE_FAILED;
-    if (outcome.failed != WIRE_NONE_FAILED) transaction_blame(task, outcome.failed);
+    bool holds = outcome.failed == WIRE_NONE_FAILED;
+    if (!holds) transaction_blame(task, outcome.failed);
     task->result.succeeded = holds && !txn->is_else;
     if (txn->form != PLAN_TXN) task->result.count = answer->total;
     task->result.revision = txn->form == PLAN_TXN || answer->total > 0 || txn->tells_last_change

@@ -1,4 +1,4 @@
-// Chooses the request for a transaction by what the cluster supports, and encodes it. See plan.h.
+// Chooses the request for a transaction by what it contains, and encodes it. See plan.h.
 #include "plan.h"
 
 #include "private.h"
@@ -47,15 +47,11 @@ struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t coun
         if (tests_existence(step)) shape.ends_bytes += (uint32_t)step->name_length + 1;
         shape.fits_txn &= step_fits_txn(step);
         shape.fits_plain &= step_fits_plain(step);
-        shape.has_exclusive |= step->kind == CONCLAVE_IF_EXCLUSIVE;
         shape.has_gets |= step->kind == CONCLAVE_DO_GET;
         shape.has_puts |= step->kind == CONCLAVE_DO_PUT;
-        shape.else_changes_keys |= list == WIRE_ELSES && step->kind != CONCLAVE_DO_GET;
     }
     shape.fits_txn &= txn_bytes <= WIRE_VALUE_MAX;
-    shape.is_long = count > WIRE_STEPS_MAX;
-    shape.fits_plain &=
-        plan_plain_count(&shape) <= (shape.is_long ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX);
+    shape.fits_plain &= plan_plain_count(&shape) <= WIRE_LONG_STEPS_MAX;
     return shape;
 }
 
@@ -65,17 +61,9 @@ static bool txn_answer_suffices(const struct plan_shape *shape) {
     return shape->fits_txn && shape->conditions <= 1 && shape->elses == 0 && !shape->has_gets;
 }
 
-enum plan_form plan_choose(const struct plan_shape *shape, enum plan_level level) {
-    if (shape->is_long && level != PLAN_LEVEL_NEW)
-        return level == PLAN_LEVEL_UNKNOWN ? PLAN_ASK : PLAN_NONE;
-    if (shape->needs_no_results && shape->fits_plain && !shape->has_exclusive) return PLAN_PLAIN;
-    if (level == PLAN_LEVEL_UNKNOWN && (shape->has_exclusive || !txn_answer_suffices(shape)))
-        return PLAN_ASK;
-    if (shape->lacks_room) return PLAN_PLAIN;
-    if (txn_answer_suffices(shape)) return PLAN_TXN;
-    if (level == PLAN_LEVEL_NEW) return PLAN_RESULTS;
-    if (shape->fits_txn) return PLAN_TXN;
-    return shape->fits_plain ? PLAN_PLAIN : PLAN_NONE;
+enum plan_form plan_choose(const struct plan_shape *shape) {
+    if (shape->lacks_room || (shape->needs_no_results && shape->fits_plain)) return PLAN_PLAIN;
+    return txn_answer_suffices(shape) ? PLAN_TXN : PLAN_RESULTS;
 }
 
 uint32_t plan_find_repeated_name(const struct conclave_step *steps,
@@ -92,12 +80,6 @@ uint32_t plan_find_repeated_name(const struct conclave_step *steps,
     return CONCLAVE_NO_STEP;
 }
 
-// The kind to send at this feature level. An old cluster can only test that the lock is held.
-static uint8_t kind_at(const struct conclave_step *step, enum plan_level level) {
-    bool is_too_new = step->kind == CONCLAVE_IF_EXCLUSIVE && level != PLAN_LEVEL_NEW;
-    return is_too_new ? CONCLAVE_IF_LOCK : step->kind;
-}
-
 // ---------------------------------------------------------------- TXN
 
 static uint32_t write_txn_step(uint8_t *to, const void *head, uint32_t head_bytes,
@@ -111,7 +93,7 @@ static uint32_t write_txn_step(uint8_t *to, const void *head, uint32_t head_byte
 }
 
 uint16_t plan_write_txn(const struct conclave_step *steps, const struct plan_shape *shape,
-                        enum plan_level level, void *txn) {
+                        void *txn) {
     static const uint8_t codes[WIRE_STEP_KINDS] = {[CONCLAVE_IF_MODIFIED] = WIRE_COMPARE_REVISION,
                                                    [CONCLAVE_IF_VERSION] = WIRE_COMPARE_VERSION,
                                                    [CONCLAVE_IF_VALUE] = WIRE_COMPARE_VALUE,
@@ -120,22 +102,20 @@ uint16_t plan_write_txn(const struct conclave_step *steps, const struct plan_sha
                                                    [CONCLAVE_IF_LEADER] = WIRE_COMPARE_LEADER,
                                                    [CONCLAVE_DO_PUT] = WIRE_OP_PUT,
                                                    [CONCLAVE_DO_DELETE] = WIRE_OP_DELETE,
-                                                   [CONCLAVE_DO_GET] = WIRE_OP_GET,
                                                    [CONCLAVE_DO_ADD] = WIRE_OP_ADD};
-    const struct wire_txn head = {(uint8_t)shape->conditions, (uint8_t)shape->thens,
-                                  (uint8_t)shape->elses};
+    const struct wire_txn head = {(uint8_t)shape->conditions, (uint8_t)shape->thens};
     uint8_t *bytes = memcpy(txn, &head, sizeof head);
     uint32_t at = sizeof head;
     const struct conclave_step *step = steps;
     for (; step < steps + shape->conditions; step++) {
-        const struct wire_compare compare = {.what = codes[kind_at(step, level)],
+        const struct wire_compare compare = {.what = codes[step->kind],
                                              .relation = step->relation,
                                              .name_length = (uint8_t)step->name_length,
                                              .value_length = (uint16_t)step->value_length,
                                              .number = step->revision};
         at += write_txn_step(bytes + at, &compare, sizeof compare, step);
     }
-    for (; step < steps + shape->conditions + shape->thens + shape->elses; step++) {
+    for (; step < steps + shape->conditions + shape->thens; step++) {
         const struct wire_action action = {.op = codes[step->kind],
                                            .mode = step->how,
                                            .name_length = (uint8_t)step->name_length,
@@ -187,10 +167,9 @@ static struct conclave_step existence_condition(const struct conclave_step *step
 }
 
 void plan_write_plain(const struct conclave_step *steps, const struct plan_shape *shape,
-                      enum plan_level level, struct conclave_step *plain, char *ends) {
+                      struct conclave_step *plain, char *ends) {
     for (uint32_t i = 0; i < shape->conditions; i++) {
         plain[i] = steps[i];
-        plain[i].kind = kind_at(&steps[i], level);
         if (plan_must_read(&steps[i]) || tests_existence(&steps[i]))
             plain[i] = existence_condition(&steps[i], &ends);
     }
@@ -234,18 +213,13 @@ static bool can_be_refused_with(const struct conclave_step *action, uint16_t sta
     }
 }
 
-// The index counts in the list that was chosen. Usually only one of them has an action there that
-// can get this status.
+// The index of the refusal counts only the actions.
 static uint32_t find_refused_in_txn(const struct conclave_step *steps,
                                     const struct plan_shape *shape,
                                     const struct engine_result *refusal) {
-    uint32_t then = shape->conditions + (uint32_t)refusal->blocking, other = then + shape->thens;
-    bool in_then =
-        refusal->blocking < shape->thens && can_be_refused_with(&steps[then], refusal->status);
-    bool in_else =
-        refusal->blocking < shape->elses && can_be_refused_with(&steps[other], refusal->status);
-    if (in_then == in_else) return CONCLAVE_NO_STEP;
-    return in_then ? then : other;
+    if (refusal->blocking >= shape->thens) return CONCLAVE_NO_STEP;
+    uint32_t action = shape->conditions + (uint32_t)refusal->blocking;
+    return can_be_refused_with(&steps[action], refusal->status) ? action : CONCLAVE_NO_STEP;
 }
 
 static bool names_a_step(const struct engine_result *refusal) {

@@ -4,25 +4,16 @@
 // `else`.
 //
 // A *plain* commit returns no results, and is refused with WIRE_CONFLICT if a condition fails. It
-// is chosen if the caller needs no results, if the cluster's tables are too full for them, or if
-// the cluster is too old for them.
+// is chosen if the caller needs no results, or if the cluster's tables are too full for them.
 #ifndef CONCLAVE_CLIENT_TRANSFERS_PLAN_H
 #define CONCLAVE_CLIENT_TRANSFERS_PLAN_H
 
 #include "common/types.h"
 
-enum plan_level { // does the cluster have FEATURE_COMMIT_RESULTS and FEATURE_LONG_COMMITS?
-    PLAN_LEVEL_UNKNOWN = 0,
-    PLAN_LEVEL_OLD,
-    PLAN_LEVEL_NEW,
-};
-
 enum plan_form {  // the kind of request that carries a transaction
-    PLAN_ASK,     // ask for the cluster's feature level first
-    PLAN_TXN,     // WIRE_OP_TXN
+    PLAN_TXN,     // WIRE_OP_TXN: at most one condition, and neither gets nor `else`
     PLAN_RESULTS, // a commit with WIRE_COMMIT_RESULTS
     PLAN_PLAIN,   // a plain commit, which returns no results
-    PLAN_NONE,    // the cluster is too old
 };
 
 struct plan_shape { // what a transaction contains, as far as its form depends on that
@@ -30,22 +21,20 @@ struct plan_shape { // what a transaction contains, as far as its form depends o
     uint32_t ifs_of_puts;      // puts that only create or only replace
     uint32_t ends_bytes;       // of the range ends that plan_write_plain() puts in `ends`
     bool fits_txn, fits_plain; // can be sent as PLAN_TXN, or as PLAN_PLAIN
-    bool is_long;              // the transaction needs FEATURE_LONG_COMMITS
-    bool has_exclusive, has_gets, has_puts;
-    bool else_changes_keys;
+    bool has_gets, has_puts;
     bool lacks_room;       // the caller sets it if the cluster is too full for the results
     bool needs_no_results; // ... and this if the program does not want them
 };
 
 struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t count);
-enum plan_form plan_choose(const struct plan_shape *shape, enum plan_level level);
+enum plan_form plan_choose(const struct plan_shape *shape);
 // For at most WIRE_TXN_MAX steps: finds an action whose key an earlier action of the same list
 // changes, or returns CONCLAVE_NO_STEP.
 uint32_t plan_find_repeated_name(const struct conclave_step *steps, const struct plan_shape *shape);
 
 // Writes at most WIRE_VALUE_MAX bytes, aligned to 8, and returns their number.
 uint16_t plan_write_txn(const struct conclave_step *steps, const struct plan_shape *shape,
-                        enum plan_level level, void *txn);
+                        void *txn);
 
 // A plain commit has the conditions, then one more for each put with `how`, and then the actions.
 // Such a commit can only test for equality. So where plan_must_read() is true, the caller must read
@@ -54,7 +43,7 @@ static inline uint32_t plan_plain_count(const struct plan_shape *shape) {
     return shape->conditions + shape->ifs_of_puts + shape->thens;
 }
 void plan_write_plain(const struct conclave_step *steps, const struct plan_shape *shape,
-                      enum plan_level level, struct conclave_step *plain, char *ends);
+                      struct conclave_step *plain, char *ends);
 bool plan_must_read(const struct conclave_step *condition);
 // Is the condition true for this key? `key` is NULL if the key is missing.
 bool plan_holds(const struct conclave_step *condition, const struct conclave_entry *key);

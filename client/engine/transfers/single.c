@@ -60,9 +60,7 @@ void single_end(struct key_task *task, uint16_t status) {
         return;
     }
     task->result.revision = 0;
-    if (status == WIRE_OK && !txn->failed) {
-        task_finish(task, txn->failure);
-    } else if (status == WIRE_OK && step_is_fence(txn->failed)) {
+    if (status == WIRE_OK && step_is_fence(txn->failed)) {
         task->result.name = txn->failed->name;
         task_finish(task, WIRE_STALE_TOKEN);
     } else if (status == WIRE_OK || status == WIRE_CONFLICT) {

@@ -6,7 +6,7 @@
 //   lookup.c       reads one key of any size
 //   listing.c      reads a page of keys
 //   transaction.c  chooses the form of a transaction with plan.h, sends it, and takes the answer
-//   emulate.c      starts commits without results, and finds the failed condition of a TXN
+//   emulate.c      starts commits without results
 //   outcome.c      the results of a transaction's actions
 //   single.c       a put or delete that is sent as a transaction
 //
@@ -34,10 +34,9 @@ typedef void (*lookup_done_fn)(struct key_task *task, uint16_t status,
 
 struct lookup {
     lookup_done_fn done;
-    uint32_t flags;   // CONCLAVE_READ_*
-    bool cannot_scan; // the cluster is too old
-    bool repeated;    // the value has changed while it was read
-    uint64_t index;   // of the last answer
+    uint32_t flags; // CONCLAVE_READ_*
+    bool repeated;  // the value has changed while it was read
+    uint64_t index; // of the last answer
     struct conclave_entry key;
     struct engine_name name;
 };
@@ -56,31 +55,25 @@ struct task_transaction {
     struct step_note *notes;     // one for each step
     uint32_t count;
     struct plan_shape shape; // how many conditions and actions it has, and of which kinds
-    enum plan_level level;   // the cluster's feature level at the last attempt: old, new or unknown
     enum plan_form form;     // how the last attempt was sent: as TXN, or as which kind of commit
     uint32_t ended;          // the first grant that had ended at the start, or CONCLAVE_NO_STEP
     bool is_single;          // it stands for one put or delete, and gets that result
     bool tells_last_change;  // report the revision of the last change, even if none is made
     bool is_else;            // a fence was known to be lost, so `steps` are only the `else` actions
     bool repeated;           // the transaction ran again, because a key has changed
-    bool pins;               // the cluster keeps the large values of its gets until they are read
     uint8_t rereads;         // the transaction has run again, because the value of a get was gone
-    uint16_t full;           // the table that had no room for the results
 
-    const struct conclave_step *failed; // the condition that did not hold. NULL: not known ...
-    uint16_t failure;                   // ... because a request has ended like this
-    uint32_t suspects;                  // conditions that may have failed
+    const struct conclave_step *failed; // the condition that did not hold, or NULL
     uint32_t cursor;                    // the step that the present stage has reached
 
     // The steps as a *plain* commit (PLAN_PLAIN), which returns no results: for callers that need
-    // none, for full tables and for old clusters. A failed condition refuses it with WIRE_CONFLICT.
+    // none, and for full tables. A failed condition refuses it with WIRE_CONFLICT.
     struct conclave_step *plain;
     char *plain_ends; // memory for the end keys of its range conditions
 
     uint32_t first, end;    // the actions that were executed
     const uint8_t *results; // as the cluster has sent them
     uint32_t results_length, results_at;
-    uint64_t wanted_revision; // of the get whose value is being read
 };
 
 // Room for the copy of all that fits into one request.
@@ -163,8 +156,7 @@ void transaction_blame(struct key_task *task, uint32_t condition); // the condit
 void transaction_end(struct key_task *task, uint16_t status);
 
 // ---- emulate.c
-uint16_t emulate_start(struct key_task *task);   // sends it as a commit without results
-void emulate_find_failed(struct key_task *task); // after PLAN_TXN; ends the transaction
+uint16_t emulate_start(struct key_task *task); // sends it as a commit without results
 
 // ---- outcome.c
 // Takes the results of an answer with WIRE_OK, reads what is missing, and ends the transaction.

@@ -1,21 +1,8 @@
-// Sends a transaction in the form that the cluster knows, and takes its answer.
-//
-// The engine never tries a new form to see whether the cluster refuses it. A late copy of that
-// request could run after the level has risen, beside the older form that has replaced it. Instead
-// it asks with a read, and remembers the answer. A transaction is sent again only after a refusal
-// from the log, which is final.
+// Sends a transaction in the form that plan.h chooses, and takes its answer. A transaction is sent
+// again only after a refusal from the log, which is final.
 #include "private.h"
 #include "task.h"
 
-#define OLD_LEVEL_NS (2 * SECOND_NS) // then the engine asks again
-
-static const char too_old[] =
-    "The cluster is too old for this write: upgrade all nodes to the release of this client. "
-    "'conclave status' must show feature level 10 for large values, TTLs, ranges and long "
-    "transactions, 11 for a put that begins anew, and 13 to combine these with get, add or else.";
-static const char too_old_for_length[] =
-    "The cluster is too old for a transaction of more than 1,024 steps: split it, or upgrade all "
-    "nodes to the release of this client. 'conclave status' must show feature level 13.";
 static const char long_steps[] =
     "The names and small values of the transaction take more than 3 MiB: split it.";
 static const char long_results[] =
@@ -96,29 +83,13 @@ static void transaction_go_on(struct key_task *task, uint16_t started) {
 
 // ---------------------------------------------------------------- answers
 
-static bool needed_new_level(const struct task_transaction *txn) {
-    return txn->level == PLAN_LEVEL_NEW &&
-           (txn->form == PLAN_RESULTS || txn->shape.has_exclusive || txn->shape.is_long);
-}
-
-// It was refused before the log. If the cluster had the new level, it was restored, or the nodes
-// that have answered lag behind. Then another copy may run, even if the engine has sent only one:
-// networks duplicate packets, and in the Byzantine mode every node gets them.
-static uint16_t take_too_old(struct key_task *task) {
-    struct task_transaction *txn = &task->transaction;
-    if (needed_new_level(txn)) {
-        task->transfers->level = 0;
-        task->transfers->old_until_ns = 0;
-        return WIRE_UNKNOWN;
-    }
-    if (txn->shape.lacks_room) {
-        task->detail = txn->full;
-        task->result.reason = "The cluster has no room for the results: delete a single key.";
-        return WIRE_FULL;
-    }
+// A node has refused the transaction before the log, because it lacks a feature. Another copy may
+// run once the level has risen, even if the engine has sent only one: networks duplicate packets,
+// and in the Byzantine mode every node gets them.
+static void end_as_too_new(struct key_task *task) {
     task_note(task, ENGINE_COUNT_TRANSACTIONS_TOO_NEW);
-    task->result.reason = too_old;
-    return WIRE_BAD_REQUEST;
+    task->result.reason = PROBLEM_TOO_OLD;
+    transaction_end(task, WIRE_UNKNOWN);
 }
 
 // A commit without results answers WIRE_CONFLICT for each failed condition: for the caller's own,
@@ -149,14 +120,10 @@ static void on_answer(void *context, const struct engine_result *answer) {
     }
     uint32_t step = plan_find_refused(txn->steps, &txn->shape, txn->form, answer);
     if (answer->status == WIRE_BAD_REQUEST && answer->index == 0) {
-        transaction_end(task, take_too_old(task));
-    } else if (answer->status == WIRE_TOO_LARGE && txn->form == PLAN_TXN && answer->index != 0) {
-        task->transfers->level = FEATURE_PINNED_VALUES; // only that level protects the value
-        transaction_go_on(task, transaction_start(task));
+        end_as_too_new(task);
     } else if (plan_can_omit_results(&txn->shape, txn->form, answer)) {
         task_note(task, ENGINE_COUNT_RESULTS_OMITTED);
         txn->shape.lacks_room = true;
-        txn->full = answer->detail;
         transaction_go_on(task, transaction_start(task));
     } else if (answer->status == WIRE_CONFLICT && txn->form == PLAN_PLAIN &&
                step != CONCLAVE_NO_STEP) {
@@ -170,46 +137,13 @@ static void on_answer(void *context, const struct engine_result *answer) {
     }
 }
 
-// ---------------------------------------------------------------- the feature level
-
-static enum plan_level known_feature_level(const struct engine_transfers *transfers,
-                                           const struct plan_shape *shape) {
-    uint32_t wanted = shape->has_gets ? FEATURE_PINNED_VALUES : FEATURE_COMMIT_RESULTS;
-    if (transfers->level < wanted && transfers->requests->now_ns >= transfers->old_until_ns)
-        return PLAN_LEVEL_UNKNOWN;
-    return transfers->level >= FEATURE_COMMIT_RESULTS ? PLAN_LEVEL_NEW : PLAN_LEVEL_OLD;
-}
-
-static void on_feature_level(void *context, const struct engine_result *answer) {
-    struct key_task *task = context;
-    struct engine_transfers *transfers = task->transfers;
-    bool has_results = answer->status == WIRE_NOT_FOUND || answer->status == WIRE_OK;
-    if (has_results || answer->status == WIRE_BAD_REQUEST) {
-        transfers->level =
-            has_results ? max_u32((uint32_t)answer->amount, FEATURE_COMMIT_RESULTS) : 0;
-        transfers->old_until_ns = transfers->requests->now_ns + OLD_LEVEL_NS;
-    } else {
-        task_take_numbers(task, answer);
-        transaction_end(task, answer->status);
-        return;
-    }
-    transaction_go_on(task, transaction_start(task));
-}
-
-// Every identity may ask for results that don't exist.
-static uint16_t ask_for_feature_level(struct key_task *task) {
-    const struct engine_call call = {.op = WIRE_OP_READ_RESULTS, .upload = UINT64_MAX};
-    task_note(task, ENGINE_COUNT_LEVEL_QUESTIONS);
-    return task_ask(task, call, on_feature_level);
-}
-
 // ---------------------------------------------------------------- sending
 
 static uint16_t send_txn(struct key_task *task) {
     const struct task_transaction *txn = &task->transaction;
     _Alignas(8) uint8_t value[WIRE_VALUE_MAX];
     struct engine_call call = {.op = WIRE_OP_TXN, .value = value};
-    call.value_length = plan_write_txn(txn->steps, &txn->shape, txn->level, value);
+    call.value_length = plan_write_txn(txn->steps, &txn->shape, value);
     return task_ask(task, call, on_answer);
 }
 
@@ -234,26 +168,15 @@ uint16_t transaction_start(struct key_task *task) {
         task->result.reason = twice;
         return task_finish_later(task, WIRE_BAD_REQUEST);
     }
-    if (txn->shape.is_long && steps_bytes(txn->steps, txn->count) > WIRE_STEPS_BYTES_MAX) {
+    if (txn->count > WIRE_STEPS_MAX && steps_bytes(txn->steps, txn->count) > WIRE_STEPS_BYTES_MAX) {
         task->result.reason = long_steps;
         return task_finish_later(task, WIRE_TOO_LARGE);
     }
-    txn->level = known_feature_level(task->transfers, &txn->shape);
-    txn->form = plan_choose(&txn->shape, txn->level);
-    if (txn->form == PLAN_ASK) return ask_for_feature_level(task);
-    if (txn->form == PLAN_NONE) {
-        task_note(task, ENGINE_COUNT_TRANSACTIONS_TOO_NEW);
-        task->result.reason = txn->shape.is_long ? too_old_for_length : too_old;
-        return task_finish_later(task, WIRE_BAD_REQUEST);
-    }
-    if (txn->level == PLAN_LEVEL_OLD &&
-        (txn->shape.has_exclusive || txn->form != plan_choose(&txn->shape, PLAN_LEVEL_NEW)))
-        task_note(task, ENGINE_COUNT_TRANSACTIONS_EMULATED);
+    txn->form = plan_choose(&txn->shape);
     if (txn->form == PLAN_TXN) return send_txn(task);
     if (txn->form == PLAN_PLAIN) return emulate_start(task);
-    txn->pins = txn->shape.has_gets && task->transfers->level >= FEATURE_PINNED_VALUES;
     return send_commit(task, txn->steps, txn->count,
-                       txn->pins ? WIRE_COMMIT_PINNED : WIRE_COMMIT_RESULTS);
+                       txn->shape.has_gets ? WIRE_COMMIT_PINNED : WIRE_COMMIT_RESULTS);
 }
 
 uint16_t transaction_repeat(struct key_task *task) {

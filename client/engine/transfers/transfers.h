@@ -30,8 +30,6 @@ struct engine_transfers {
     uint32_t window;         // so many slots may be in use
     uint64_t shortest_ns[2]; // of the answers, by wire_op_is_logged(). 0: none yet
     uint32_t forks;          // how often the engine has become that of a child process
-    uint32_t level;          // the cluster has at least this feature level ...
-    uint64_t old_until_ns;   // ... and is taken to have no higher one until then
 };
 
 struct transfer_parameters { // the callback and the deadline of a new transfer

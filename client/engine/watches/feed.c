@@ -10,7 +10,6 @@
 #include "private.h"
 
 #define BUSY_FOR_NS   (100 * MS_NS)
-#define OLDER_NS      (10 * SECOND_NS) // a node that has refused FEED may have been upgraded since
 #define DOUBLINGS_MAX 6u
 
 void feed_set_busy(struct engine_watch *watch, bool busy) {
@@ -37,7 +36,6 @@ static uint64_t answer_timeout_ns(const struct engine_watch *watch) {
 
 void feed_prepare(const struct engine_watch *watch, struct watch_question *question) {
     const struct engine_endpoint *node = &watch->watches->requests->endpoints[question->endpoint];
-    if (watch->watches->requests->now_ns < node->feed_from_ns && !watch_mirrors(watch)) return;
     question->frames = frames_for(watch);
     question->feed = (struct wire_feed_question){.proof = node->proof, .flags = watch->feed.flags};
     if (!watch_mirrors(watch) && !watch->feed.busy) return;
@@ -49,21 +47,9 @@ static void halve_window(struct engine_watch *watch) {
     watch->feed.window = (uint8_t)((watch->feed.window + 1) / 2);
 }
 
-bool feed_note_failure(struct engine_watch *watch, const struct engine_result *answer) {
-    struct engine_watches *watches = watch->watches;
-    struct engine_endpoint *node = &watches->requests->endpoints[watch->endpoint];
-    if (answer->status == ENGINE_TIMEOUT) {
-        halve_window(watch);
-        if (watch->feed.timeouts < 2 * DOUBLINGS_MAX) watch->feed.timeouts++;
-    }
-    if (answer->op == WIRE_OP_WATCH && answer->status == WIRE_TOO_LARGE) {
-        node->feed_from_ns = 0; // only a node that has FEED can have large values
-        return true;
-    }
-    if (answer->op != WIRE_OP_FEED || answer->status != WIRE_BAD_REQUEST) return false;
-    requests_count(watches->requests, ENGINE_COUNT_FEEDS_REFUSED);
-    node->feed_from_ns = watches->requests->now_ns + OLDER_NS;
-    return !watch_mirrors(watch);
+void feed_note_timeout(struct engine_watch *watch) {
+    halve_window(watch);
+    if (watch->feed.timeouts < 2 * DOUBLINGS_MAX) watch->feed.timeouts++;
 }
 
 static void note_frame(struct engine_watch *watch, uint32_t flags, bool has_events) {

@@ -13,18 +13,16 @@ struct engine_request *watch_read_revision(struct engine_watches *watches, engin
                                            void *context);
 // Prepares the watch's next question. An open question is cancelled.
 void watch_ask_next(struct engine_watch *watch);
-// Reports the events of an answer. `frame` is NULL for WATCH. The question stays open until its
-// last frame.
+// Reports the events of an answer. The question stays open until its last frame.
 void watch_take_events(struct engine_watch *watch, const struct engine_result *answer,
                        const struct wire_feed *frame);
 
-// ---- feed.c: a FEED is a request for events whose answer has several frames. A WATCH gets one
+// ---- feed.c: a FEED is a request for events whose answer has several frames
 #define FEED_FRAMES_FIRST 32u // the window of a new watch
 #define FEED_WAIT_MS      10u // of a question while events keep coming
-// Makes the question a FEED, unless its node is too old.
+// Sets the frames and the times of the question.
 void feed_prepare(const struct engine_watch *watch, struct watch_question *question);
-// Notes a failed question. True: ask the node again, with the other one of FEED and WATCH.
-bool feed_note_failure(struct engine_watch *watch, const struct engine_result *answer);
+void feed_note_timeout(struct engine_watch *watch);
 void feed_set_busy(struct engine_watch *watch, bool busy);
 
 // ---- mirror.c: a mirror is a watch that feeds a local copy of the keys

@@ -136,15 +136,13 @@ void watch_take_events(struct engine_watch *watch, const struct engine_result *a
     // In the Byzantine mode, any frame may turn out to be the last.
     if (watch->on_progress &&
         (last || frame->flags & WIRE_FEED_NEWEST || requests_agree(watches->requests)))
-        report_progress(watch, answer, frame != NULL ? frame : &(struct wire_feed){0});
+        report_progress(watch, answer, frame);
 }
 
 // The status that decides what the watch does next.
 static uint16_t verdict_of(const struct engine_watch *watch, uint16_t status) {
     // Each question counts against the quota anew, and a newer watch may have taken its place.
-    if (status == WIRE_FULL && watch->served) return WIRE_BUSY;
-    // Only FEED can serve a mirror, so it waits until the node is upgraded.
-    return status == WIRE_BAD_REQUEST && watch_mirrors(watch) ? WIRE_BUSY : status;
+    return status == WIRE_FULL && watch->served ? WIRE_BUSY : status;
 }
 
 // For all ends of a question, except the last frame of a FEED.
@@ -153,11 +151,8 @@ static void engine_watch_on_answer(void *context, const struct engine_result *an
     struct engine_watches *watches = watch->watches;
     engine_watch_ask_again(watch);
     watch->unanswered = answer->status == ENGINE_TIMEOUT;
-    if (answer->status != WIRE_OK && feed_note_failure(watch, answer)) return;
+    if (watch->unanswered) feed_note_timeout(watch);
     switch (verdict_of(watch, answer->status)) {
-    case WIRE_OK:
-        watch_take_events(watch, answer, NULL);
-        return;
     case WIRE_COMPACTED:
         on_compacted(watches, watch, answer->revision);
         return;
@@ -257,7 +252,7 @@ static void on_located(void *context, const struct engine_result *answer) {
         set_state(watch, WATCH_READING);
     } else if (answer->status == WIRE_OK) {
         take_moments(watch, answer);
-    } else { // a node of the first release refuses. The watch starts at the revision that was read
+    } else { // the first question for events gets the same refusal, and knows what to do
         set_state(watch, WATCH_RUNNING);
     }
 }

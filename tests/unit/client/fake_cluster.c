@@ -272,7 +272,7 @@ static uint32_t execute(struct fake_cluster *fake, uint64_t from,
                         const struct wire_request *request, struct wire_reply *to, void *value) {
     struct machine_reply reply;
     uint32_t bytes = 0;
-    if (fake->first_release && machine_level_of(request) > 0) {
+    if (fake->is_held_at_level_0 && machine_level_of(request) > 0) {
         to->status = WIRE_BAD_REQUEST;
         return 0;
     }
@@ -296,13 +296,16 @@ static uint32_t execute(struct fake_cluster *fake, uint64_t from,
 }
 
 static void serve(struct fake_cluster *fake, uint32_t node, uint64_t from,
-                  const struct wire_request *request) {
+                  const struct wire_request *request, bool relays) {
     struct wire_reply reply = {
         .session = request->session, .sequence = request->sequence, .op = request->op};
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
     uint32_t bytes = 0;
-    if (request->op == WIRE_OP_SUBSCRIBE) { // like 0.7.0. The simulator has nodes that know it
-        reply.status = WIRE_BAD_REQUEST;
+    if (request->op == WIRE_OP_SUBSCRIBE) { // promises no events: the simulator has nodes that do
+        fake_send(fake, node, from, WIRE_REPLY, &reply, sizeof reply, NULL, 0);
+        return;
+    }
+    if (request->op == WIRE_OP_MEMBERS) { // without a table, so the endpoints stay as they are
         fake_send(fake, node, from, WIRE_REPLY, &reply, sizeof reply, NULL, 0);
         return;
     }
@@ -313,7 +316,7 @@ static void serve(struct fake_cluster *fake, uint32_t node, uint64_t from,
         return;
     } else if (request->op == WIRE_OP_STATUS) {
         bytes = tell_status(fake, node, value);
-    } else if (node != fake->leader) {
+    } else if (node != fake->leader && !relays) {
         reply.status = WIRE_NOT_LEADER;
         if (fake->leader != FAKE_NOBODY) reply.amount = fake->endpoints[fake->leader];
     } else {
@@ -331,12 +334,14 @@ void fake_receive(struct fake_cluster *fake, uint64_t now_ns, uint32_t node, uin
     if (fake->renamed && verdict == WIRE_BAD_CLUSTER) return;
     assert(verdict == WIRE_VALID); // the client under test must not send anything else
     (void)verdict;
+    const struct wire_frame *frame = bytes;
+    bool relays = frame->flags & WIRE_FRAME_RELAY && fake->leader != FAKE_NOBODY;
     uint32_t offset = 0;
     for (const struct wire_head *head; (head = wire_next(bytes, &offset)) != NULL;) {
         const struct wire_request *request = (const struct wire_request *)(const void *)head;
-        if (head->type == WIRE_PROBE && fake->byzantine) continue;
+        if (head->type == WIRE_PROBE) continue;
         assert(head->type == WIRE_REQUEST);
         assert(wire_request_check(request, head->length, false) == WIRE_OK);
-        serve(fake, node, from, request);
+        serve(fake, node, from, request, relays);
     }
 }

@@ -57,10 +57,9 @@ struct fake_cluster {
     // May change a frame before it is sent.
     void (*alter_frame)(uint32_t node, struct wire_reply *reply, uint8_t *value);
 
-    bool byzantine; // a FEED needs no proof, and the client may send probes
+    bool byzantine; // a FEED needs no proof
     bool mute_events;
-    bool lacks_feed[FAKE_NODES]; // it runs a release without WIRE_OP_FEED
-    bool first_release;          // nodes of the first release: no operations of feature level 1
+    bool is_held_at_level_0;     // so it refuses all operations of later levels
     bool renamed;                // the cluster was set up again: drops frames with another id
     uint64_t frozen[FAKE_NODES]; // revision after which this node hears no others; 0: it does
     uint64_t oldest[FAKE_NODES]; // the oldest revision that this node still remembers

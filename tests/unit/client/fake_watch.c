@@ -101,10 +101,7 @@ static void refuse(struct fake_cluster *fake, struct fake_watcher *watcher, uint
 }
 
 static void answer_watcher(struct fake_cluster *fake, struct fake_watcher *watcher) {
-    if (watcher->request.op == WIRE_OP_FEED &&
-        (fake->first_release || fake->lacks_feed[watcher->node]))
-        refuse(fake, watcher, WIRE_BAD_REQUEST);
-    else if (watcher->place.revision < fake->oldest[watcher->node])
+    if (watcher->place.revision < fake->oldest[watcher->node])
         refuse(fake, watcher, WIRE_COMPACTED);
     while (watcher->used && send_frame(fake, watcher)) continue;
 }
@@ -114,11 +111,9 @@ static void tell_moments(struct fake_cluster *fake, uint32_t node, uint64_t from
     struct wire_moment moments[MOMENTS];
     struct wire_reply reply = {.sequence = request->sequence,
                                .op = WIRE_OP_WATCH,
-                               .status = fake->first_release ? WIRE_BAD_REQUEST : WIRE_OK,
                                .token = fake_revision(fake) + 1,
                                .index = fake_revision(fake)};
     uint32_t count = watch_past_list(&fake->past, fake->now_ns, request->lease, moments, MOMENTS);
-    if (fake->first_release) count = 0;
     reply.value_length = (uint16_t)(count * sizeof *moments);
     fake_send(fake, node, from, WIRE_REPLY, &reply, sizeof reply, moments, reply.value_length);
 }

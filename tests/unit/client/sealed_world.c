@@ -63,7 +63,7 @@ static bool answer_here(uint32_t node, const struct accepted *one,
     } else if (request->op != WIRE_OP_STATUS && one->identity.issued_s < world.revoked_s) {
         reply.status = WIRE_DENIED;
         reply.detail = WIRE_DENIED_REVOKED;
-        world.denials++;
+        world.denials += request->op != WIRE_OP_SUBSCRIBE; // those come by the clock
     } else {
         return false;
     }

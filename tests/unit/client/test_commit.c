@@ -253,7 +253,7 @@ static void a_session_that_is_lost_between_parts_costs_no_commit(void **state) {
 
 static void an_old_cluster_is_named_as_the_problem(void **state) {
     struct harness *h = harness_open(8);
-    h->fake.first_release = true;
+    h->fake.is_held_at_level_0 = true;
     for (size_t length = 1; length < 10000; length *= 5000) {
         struct conclave_step step = put("k", length);
         assert_int_equal(commit(h, &step, 1).status, WIRE_BAD_REQUEST);

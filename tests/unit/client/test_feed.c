@@ -157,52 +157,7 @@ static void a_watch_that_falls_behind_the_history_ends(void **state) {
     }
 }
 
-static void older_nodes_get_the_older_operation(void **state) {
-    struct harness *h = open_watch(3, false);
-    for (uint32_t i = 0; i < FAKE_NODES; i++) h->fake.lacks_feed[i] = true;
-    put_many(h, 20);
-    assert_true(await_events(h, 20) < 50 * MS);
-    harness_run(h, 5 * SECOND);
-    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_FEEDS_REFUSED), FAKE_NODES);
-    memset(h->fake.lacks_feed, 0, sizeof h->fake.lacks_feed);
-    harness_run(h, 12 * SECOND);
-    uint64_t before = questions(h);
-    put_many(h, 40);
-    (void)await_events(h, 60);
-    assert_true(questions(h) - before < 5);
-    harness_close(h);
-}
-
-static bool refuse_as_too_large(struct fake_cluster *fake, uint32_t node,
-                                const struct wire_request *request, struct wire_reply *reply) {
-    reply->status = request->op == WIRE_OP_WATCH ? WIRE_TOO_LARGE : WIRE_OK;
-    return request->op == WIRE_OP_WATCH;
-}
-
-static void a_large_value_right_after_an_upgrade_ends_no_watch(void **state) {
-    struct harness *h = open_watch(4, false);
-    for (uint32_t i = 0; i < FAKE_NODES; i++) h->fake.lacks_feed[i] = true;
-    harness_run(h, 4 * SECOND);
-    memset(h->fake.lacks_feed, 0, sizeof h->fake.lacks_feed);
-    h->fake.before = refuse_as_too_large;
-    put_many(h, 10);
-    (void)await_events(h, 10);
-    assert_false(seen.ended);
-    harness_close(h);
-}
-
 // ---------------------------------------------------------------- mirrors
-
-static void a_mirror_waits_for_the_upgrade(void **state) {
-    struct harness *h = open_watch(5, true);
-    for (uint32_t i = 0; i < FAKE_NODES; i++) h->fake.lacks_feed[i] = true;
-    put_many(h, 1);
-    harness_run(h, SECOND);
-    assert_true(seen.events == 0 && !seen.ended && questions(h) < 100);
-    memset(h->fake.lacks_feed, 0, sizeof h->fake.lacks_feed);
-    assert_true(await_events(h, 1) < 50 * MS);
-    harness_close(h);
-}
 
 static void a_mirror_hears_of_progress_without_events(void **state) {
     struct harness *h = open_watch(6, true);
@@ -366,9 +321,6 @@ SUITE(client_feed) {
         cmocka_unit_test(a_lost_question_delays_a_busy_watch_briefly),
         cmocka_unit_test(a_busy_watch_gets_used_to_a_slow_node),
         cmocka_unit_test(a_watch_that_falls_behind_the_history_ends),
-        cmocka_unit_test(older_nodes_get_the_older_operation),
-        cmocka_unit_test(a_large_value_right_after_an_upgrade_ends_no_watch),
-        cmocka_unit_test(a_mirror_waits_for_the_upgrade),
         cmocka_unit_test(a_mirror_hears_of_progress_without_events),
         cmocka_unit_test(a_mirror_follows_the_leader),
         cmocka_unit_test(a_mirror_gets_events_without_asking_for_each),

@@ -108,12 +108,11 @@ static uint64_t counted(const struct harness *h, enum engine_counter counter) {
 }
 
 static void a_grant_without_a_reply_is_released(void **state) {
-    for (uint32_t kind = 0; kind < 2 * (WIRE_MODES + 1); kind++) {
+    for (uint32_t kind = 0; kind <= WIRE_MODES; kind++) {
         struct harness *h = open_harness(1);
-        h->fake.first_release = kind % 2;
         struct engine_acquire_options want = lock("a", harness_keep(h, TTL_MS), 0);
-        if (kind / 2 < WIRE_MODES) want.mode = (uint8_t)(kind / 2);
-        if (kind / 2 == WIRE_MODES) want.space = WIRE_SPACE_ELECTION;
+        if (kind < WIRE_MODES) want.mode = (uint8_t)kind;
+        if (kind == WIRE_MODES) want.space = WIRE_SPACE_ELECTION;
         if (want.mode == WIRE_MODE_PERMIT) want.permits = 1;
         acquire_unheard(h, want);
         harness_run(h, 3 * SECOND);
@@ -296,9 +295,11 @@ static void a_grant_is_released_after_its_session_is_lost(void **state) {
 }
 
 static struct wire_reply refusal;
+static uint32_t refusals;
 static bool refuse(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
                    struct wire_reply *reply) {
     if (refusal.op != 0 && request->op != refusal.op) return false;
+    refusals++;
     reply->status = refusal.status;
     reply->detail = refusal.detail;
     reply->index = refusal.index;
@@ -310,9 +311,9 @@ static void settling_outlasts_a_refusal_of_the_client(void **state) {
     acquire_unheard(h, lock("a", harness_keep(h, TTL_MS), 0));
     refusal = (struct wire_reply){.status = WIRE_UNAUTHENTICATED};
     h->fake.before = refuse;
-    uint64_t sent = h->sent;
+    refusals = 0;
     harness_run(h, 10 * SECOND);
-    assert_in_range(h->sent - sent - counted(h, ENGINE_COUNT_KEEPALIVES), 5, 30);
+    assert_in_range(refusals - counted(h, ENGINE_COUNT_KEEPALIVES), 5, 30);
     h->fake.before = NULL;
     harness_run(h, 3 * SECOND);
     assert_int_equal(fake_holder(&h->fake, "a"), 0);

@@ -98,22 +98,6 @@ static void bad_lists_are_refused_at_once(void **state) {
     harness_close(h);
 }
 
-static void an_old_cluster_is_asked_again_only_when_it_may_succeed(void **state) {
-    struct harness *h = harness_open(4);
-    uint64_t a = harness_keep(h, 60000), b = harness_keep(h, 60000);
-    uint64_t token = acquire(h, "b", a);
-    struct outcome all;
-    assert_int_equal(start(h, "ab", b, WIRE_WAIT_FOREVER, &all), WIRE_OK);
-    harness_run(h, 10 * SECOND);
-    assert_int_equal(all.told, 0);
-    assert_int_equal(fake_holder(&h->fake, "a"), 0); // it holds nothing meanwhile
-    assert_true(h->fake.by_op[WIRE_OP_ACQUIRE_ALL] <= 12);
-    (void)engine_lock_release(h->engine, h->now_ns, "b", 1, token, NULL, NULL);
-    assert_true(harness_until(h, &all.told, 10 * MS)); // through the watch, not through a timer
-    assert_int_equal(all.result.status, WIRE_OK);
-    harness_close(h);
-}
-
 static void a_wait_for_several_locks_can_be_cancelled_with_any_name(void **state) {
     struct harness *h = harness_open(5);
     uint64_t a = harness_keep(h, 60000), b = harness_keep(h, 60000);
@@ -149,7 +133,7 @@ static void a_lease_that_ends_during_the_wait_holds_nothing(void **state) {
     }
 }
 
-static void an_upgraded_cluster_queues_for_all_locks_together(void **state) {
+static void the_cluster_queues_for_all_locks_together(void **state) {
     struct harness *h = harness_open(6);
     uint64_t a = harness_keep(h, 60000), b = harness_keep(h, 60000);
     uint64_t token = acquire(h, "b", a);
@@ -177,11 +161,10 @@ static void an_upgraded_cluster_queues_for_all_locks_together(void **state) {
     harness_close(h);
 }
 
-static void all_get_it(bool queues) {
+static void clients_that_name_the_same_locks_in_different_orders_all_get_them(void **state) {
     static const char *const orders[] = {"abc", "cba", "bca", "acb", "ba", "cb"};
     for (uint64_t seed = 0; seed < 20; seed++) {
         struct harness *h = harness_open(seed);
-        h->fake.first_release = !queues;
         h->loss = 10;
         h->duplication = 5;
         h->reorder = 10;
@@ -210,11 +193,6 @@ static void all_get_it(bool queues) {
         assert_int_equal(done, 6);
         harness_close(h);
     }
-}
-
-static void clients_that_name_the_same_locks_in_different_orders_all_get_them(void **state) {
-    all_get_it(false);
-    all_get_it(true);
 }
 
 // The grant's event is lost. The client hears of the loss by an event, by a poll, by cancelling, or
@@ -248,10 +226,9 @@ SUITE(client_several) {
         cmocka_unit_test(a_failed_attempt_names_the_lock_that_is_held),
         cmocka_unit_test(the_rest_goes_back_if_one_lock_is_taken_before_the_grant_is_known),
         cmocka_unit_test(bad_lists_are_refused_at_once),
-        cmocka_unit_test(an_old_cluster_is_asked_again_only_when_it_may_succeed),
         cmocka_unit_test(a_wait_for_several_locks_can_be_cancelled_with_any_name),
         cmocka_unit_test(a_lease_that_ends_during_the_wait_holds_nothing),
-        cmocka_unit_test(an_upgraded_cluster_queues_for_all_locks_together),
+        cmocka_unit_test(the_cluster_queues_for_all_locks_together),
         cmocka_unit_test(clients_that_name_the_same_locks_in_different_orders_all_get_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

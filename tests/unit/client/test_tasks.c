@@ -1,4 +1,4 @@
-// Gets, lists and transactions of the engine, with clusters of several feature levels. tests/client
+// Gets, lists and transactions of the engine, also in a cluster that is nearly full. tests/client
 // has the results that a caller sees. Here the test decides what happens between two requests.
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,17 +20,19 @@
 #define PUT(key, length, ...) STEP(DO_PUT, key, .value = value, .value_length = length, __VA_ARGS__)
 #define ELSE                  .flags = CONCLAVE_STEP_ELSE
 
-enum { NEW = FEATURE_COMMIT_RESULTS, OLD = NEW - 1, OLDEST = FEATURE_COMMITS - 1, LARGE = 5000 };
+enum { LARGE = 5000 };
+enum room { ROOMY, CRAMPED }; // a cramped cluster has no room for the results of a commit
 
 static struct harness *h;
 static char value[LARGE];
 
 static struct world {
+    enum room room;
     uint32_t level;
-    uint32_t refused_changes; // because of the level
-    uint16_t stalled_op;      // the leader is too busy for it
-    uint16_t trigger_op;      // before the next such request ...
-    void (*trigger)(void);    // ... this runs
+    uint32_t steps;        // of the last transaction
+    uint16_t stalled_op;   // the leader is too busy for it
+    uint16_t trigger_op;   // before the next such request ...
+    void (*trigger)(void); // ... this runs
     uint32_t allocations, blocks, failing_allocation;
 } world;
 
@@ -62,39 +64,38 @@ static void ignore_loss(void *context, const struct engine_user *user, uint64_t 
 static bool before(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
                    struct wire_reply *reply) {
     if (node != fake->leader) return false;
+    if (world.room == CRAMPED && request->op == WIRE_OP_COMMIT &&
+        request->mode != WIRE_COMMIT_PLAIN) {
+        reply->status = WIRE_FULL;
+        reply->detail = WIRE_TABLE_PIECE;
+        reply->blocking = world.steps;
+        return true;
+    }
     if (request->op == world.trigger_op) {
         world.trigger_op = 0;
         world.trigger();
     }
     bool too_new = machine_level_of(request) > world.level;
-    world.refused_changes += too_new && wire_op_is_logged(request->op);
     if (!too_new && request->op != world.stalled_op) return false;
     reply->status = too_new ? WIRE_BAD_REQUEST : WIRE_BUSY;
     return true;
 }
 
-static void tell_level(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
-                       struct wire_reply *reply) {
-    if (request->op == WIRE_OP_READ_RESULTS && world.level < FEATURE_PINNED_VALUES)
-        reply->amount = 0;
-}
-
-static void open_with(uint64_t seed, uint32_t level, uint32_t pieces) {
+static void open_with(uint64_t seed, enum room room, uint32_t pieces) {
     struct engine_options options = harness_options();
     options.allocate = allocate;
     options.release = release;
     options.tell_user = ignore_loss;
-    world = (struct world){.level = level};
+    world = (struct world){.room = room, .level = FEATURE_LEVEL_NEWEST};
     h = harness_open_with(seed, &options);
     h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = pieces};
     fake_open(&h->fake, 100);
     h->fake.before = before;
-    h->fake.after = tell_level;
     for (uint32_t i = 0; i < sizeof value; i++) value[i] = (char)(i * 31 + i / 1021 + 1);
 }
 
 static int open_harness(void **state) {
-    open_with(1, NEW, 8192);
+    open_with(1, ROOMY, 8192);
     return 0;
 }
 
@@ -104,9 +105,9 @@ static int close_harness(void **state) {
     return 0;
 }
 
-static void reopen(uint64_t seed, uint32_t level) {
+static void reopen(uint64_t seed, enum room room) {
     close_harness(NULL);
-    open_with(seed, level, 8192);
+    open_with(seed, room, 8192);
 }
 
 static bool is_value(const char *bytes, uint32_t length) {
@@ -141,6 +142,7 @@ static const struct engine_task *new_task(void) {
 
 static uint16_t start(const struct conclave_step *steps, size_t count, bool is_single) {
     const struct engine_transaction transaction = {steps, count, is_single};
+    world.steps = (uint32_t)count;
     return engine_transact(h->engine, h->now_ns, &transaction, new_task());
 }
 
@@ -201,7 +203,6 @@ static void small_tasks_are_one_request_and_allocate_nothing(void **state) {
     assert_int_equal(world.allocations, 0);
 }
 
-// The engine neither asks for the level nor fetches results.
 static void a_transaction_without_results_is_one_commit(void **state) {
     static char names[200][4];
     struct conclave_step steps[201] = {STEP(IF_MODIFIED, "001")};
@@ -245,42 +246,26 @@ static void bad_transactions_are_not_started(void **state) {
     assert_int_equal(h->sent, 0);
 }
 
-static void an_old_cluster_is_asked_now_and_then_and_gets_no_new_change(void **state) {
-    world.level = OLD;
-    for (uint32_t i = 1; i <= 3; i++) {
-        assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
-        assert_int_equal(told.result.version, i);
-    }
-    assert_int_equal(transact(STEPS(PUT("j", LARGE), STEP(DO_GET, "k"))), WIRE_BAD_REQUEST);
-    assert_non_null(strstr(told.result.reason, "upgrade"));
-    assert_int_equal(counted(ENGINE_COUNT_LEVEL_QUESTIONS), 1);
-    assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_EMULATED), 3);
-    assert_int_equal(world.refused_changes, 0);
-    world.level = FEATURE_LEVEL_NEWEST;
+// Release 0.8.0 serves such a cluster if its level is held. A weaker fence would be a wrong result.
+static void a_level_that_is_too_low_is_named_and_changes_nothing(void **state) {
+    const struct conclave_step steps[][2] = {
+        {STEP(IF_EXCLUSIVE, "a", .token = 5), PUT("k", 1)},
+        {PUT("k", LARGE), STEP(DO_GET, "j")},
+    };
+    world.level = FEATURE_EXCLUSIVE_GUARD - 1;
     for (uint32_t i = 0; i < 2; i++) {
-        harness_run(h, 3 * SECOND);
-        assert_int_equal(transact(STEPS(PUT("j", LARGE), STEP(DO_GET, "k"))), WIRE_OK);
+        assert_int_equal(transact(steps[i], 2), WIRE_UNKNOWN);
+        assert_non_null(strstr(told.result.reason, "upgrade"));
+        assert_int_equal(get("k"), WIRE_NOT_FOUND);
     }
-    assert_int_equal(counted(ENGINE_COUNT_LEVEL_QUESTIONS), 2);
-}
-
-static void a_cluster_without_commits_runs_all_that_is_short(void **state) {
-    world.level = OLDEST;
-    assert_int_equal(transact(STEPS(PUT("a", 600), STEP(DO_ADD, "n", .addend = 2))), WIRE_OK);
-    assert_int_equal(transact(STEPS(PUT("b", 600), STEP(DO_GET, "a"), STEP(DO_GET, "b"))), WIRE_OK);
-    assert_true(told.has_value && told.last.value_length == 600);
-    assert_int_equal(write_one(STEPS(STEP(IF_VERSION, "a", .version = 7), PUT("a", 1))),
-                     WIRE_CONFLICT);
-    assert_int_equal(told.result.version, 1);
-    assert_int_equal(write_one(STEPS(PUT("a", LARGE))), WIRE_BAD_REQUEST);
-    assert_non_null(strstr(told.result.reason, "upgrade"));
+    assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_TOO_NEW), 2);
 }
 
 // Guards for missing keys with the longest names, and a put: their steps need three uploads.
 static struct conclave_step *long_steps(void) {
     static struct conclave_step steps[CONCLAVE_LONG_STEPS_MAX + 1];
     close_harness(NULL);
-    open_with(1, NEW, 150000);
+    open_with(1, ROOMY, 150000);
     for (uint32_t i = 0; i < CONCLAVE_LONG_STEPS_MAX - 1; i++)
         steps[i] = (struct conclave_step){CONCLAVE_IF_VERSION, .name = value,
                                           .name_length = CONCLAVE_NAME_MAX};
@@ -307,27 +292,19 @@ static void a_long_transaction_runs_once_and_names_its_step(void **state) {
 
 static void too_long_a_transaction_is_not_sent(void **state) {
     struct conclave_step *steps = long_steps();
-    world.level = OLD;
-    const struct engine_transaction plain = {steps, CONCLAVE_STEPS_MAX + 1,
-                                             .needs_no_results = true};
-    assert_int_equal(await(engine_transact(h->engine, h->now_ns, &plain, new_task())),
-                     WIRE_BAD_REQUEST);
-    assert_non_null(strstr(told.result.reason, "more than 1,024 steps"));
-    assert_int_equal(engine_commit(h->engine, h->now_ns, steps, CONCLAVE_STEPS_MAX + 1, NULL, NULL),
-                     WIRE_BAD_REQUEST);
     assert_int_equal(start(steps, CONCLAVE_LONG_STEPS_MAX + 1, false), WIRE_BAD_REQUEST);
     for (uint32_t i = 0; i < 4000; i++) steps[i] = (struct conclave_step)PUT("k", 900);
     assert_int_equal(transact(steps, 4000), WIRE_TOO_LARGE);
     assert_non_null(strstr(told.result.reason, "3 MiB"));
-    assert_int_equal(h->fake.by_op[WIRE_OP_UPLOAD] + world.refused_changes, 0);
+    assert_int_equal(h->fake.by_op[WIRE_OP_UPLOAD], 0);
 }
 
 static void upgrade(void) {
-    world.level = NEW;
+    world.level = FEATURE_LEVEL_NEWEST;
 }
 
 static void fall_behind_for_one_packet(void) {
-    world.level = OLD;
+    world.level = 0;
     at(WIRE_OP_COMMIT, upgrade);
 }
 
@@ -339,8 +316,6 @@ static void a_refusal_for_a_level_that_has_fallen_repeats_nothing(void **state) 
     assert_int_equal(get("k"), WIRE_OK);
     assert_int_equal(told.key.version, 2);
     assert_int_equal(status, WIRE_UNKNOWN);
-    world.level = OLD;
-    assert_int_equal(write_one(STEPS(PUT("k", 1, .ttl_ms = 60000))), WIRE_OK);
 }
 
 static void spare_calls_pass_the_operations_of_the_caller(void **state) {
@@ -365,30 +340,20 @@ static void spare_calls_pass_the_operations_of_the_caller(void **state) {
     }
 }
 
-// ---------------------------------------------------------------- emulation
-
-static void change_k_and_upgrade(void) {
-    change_k();
-    world.level = NEW;
-    h->now_ns += 2 * SECOND;
-}
+// ---------------------------------------------------------------- commits without results
 
 static void a_key_that_changes_after_its_test_is_tested_again(void **state) {
-    void (*const changes[])(void) = {change_k, change_k_and_upgrade};
-    for (uint32_t i = 0; i < 2; i++) {
-        reopen(2, OLD);
-        assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
-        at(WIRE_OP_COMMIT, changes[i]);
-        assert_int_equal(transact(STEPS(STEP(IF_VERSION, "k", .relation = CONCLAVE_GREATER),
-                                        STEP(IF_VALUE, "k", .value = value, .value_length = LARGE),
-                                        PUT("j", 1))),
-                         WIRE_OK);
-        assert_false(told.result.succeeded);
-        assert_int_equal(told.result.step, 1);
-        assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_REPEATED), 1);
-        assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_EMULATED), 3 - i);
-        assert_int_equal(get("j"), WIRE_NOT_FOUND);
-    }
+    world.room = CRAMPED;
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+    at(WIRE_OP_COMMIT, change_k);
+    assert_int_equal(
+        transact(STEPS(STEP(IF_VERSION, "k", .relation = CONCLAVE_GREATER),
+                       STEP(IF_VALUE, "k", .value = value, .value_length = LARGE), PUT("j", 1))),
+        WIRE_OK);
+    assert_false(told.result.succeeded);
+    assert_int_equal(told.result.step, 1);
+    assert_int_equal(counted(ENGINE_COUNT_TRANSACTIONS_REPEATED), 1);
+    assert_int_equal(get("j"), WIRE_NOT_FOUND);
 }
 
 static void change_k_for_ever(void) {
@@ -397,7 +362,7 @@ static void change_k_for_ever(void) {
 }
 
 static void all_requests_of_a_task_share_one_timeout(void **state) {
-    world.level = OLD;
+    world.room = CRAMPED;
     uint64_t began_ns = h->now_ns;
     h->latency_ns = 100 * MS;
     at(WIRE_OP_COMMIT, change_k_for_ever);
@@ -406,20 +371,11 @@ static void all_requests_of_a_task_share_one_timeout(void **state) {
                        PUT("j", 1, .ttl_ms = 60000)));
     assert_true(status == WIRE_BUSY || status == WIRE_UNKNOWN);
     assert_int_equal(told.when_ns - began_ns, harness_options().timeout_ns);
-
-    reopen(3, NEW);
-    world.stalled_op = WIRE_OP_READ_RESULTS;
-    began_ns = h->now_ns;
-    assert_int_equal(start(STEPS(PUT("k", LARGE)), true), WIRE_OK);
-    harness_run(h, 3 * SECOND);
-    world.stalled_op = WIRE_OP_SESSION_OPEN;
-    assert_int_equal(await(WIRE_OK), ENGINE_TIMEOUT);
-    assert_int_equal(told.when_ns - began_ns, harness_options().timeout_ns);
 }
 
-static void a_bad_network_changes_no_result_at_any_level(void **state) {
+static void a_bad_network_changes_no_result(void **state) {
     for (uint64_t seed = 10; seed < 30; seed++) {
-        reopen(seed, seed % 2 ? NEW : OLD);
+        reopen(seed, seed % 2 ? ROOMY : CRAMPED);
         h->loss = h->duplication = 10;
         h->reorder = 30;
         assert_int_equal(write_one(STEPS(PUT("k", LARGE, .how = CONCLAVE_PUT_CREATE))), WIRE_OK);
@@ -429,22 +385,13 @@ static void a_bad_network_changes_no_result_at_any_level(void **state) {
                          WIRE_OK);
         harness_run(h, seed * MS / 4);
         h->fake.leader = (uint32_t)(seed % FAKE_NODES);
-        if (seed % 4 == 0) world.level = NEW;
         assert_true(harness_until(h, &told.done, 30 * SECOND));
         assert_true(told.result.succeeded);
+        world.room = ROOMY;
         assert_int_equal(transact(STEPS(STEP(DO_GET, "k"))), WIRE_OK);
         assert_true(told.has_value && told.last.value_length == LARGE - 1);
         assert_int_equal(told.last.version, 2);
     }
-}
-
-static void a_value_of_another_revision_is_not_the_result_of_a_get(void **state) {
-    world.level = OLD;
-    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
-    at(WIRE_OP_GET, change_k);
-    assert_int_equal(transact(STEPS(STEP(DO_GET, "k"))), WIRE_OK);
-    assert_int_equal(told.last.status, CONCLAVE_TOO_LARGE);
-    assert_int_equal(told.last.version, 1);
 }
 
 static void fill_pieces(void) {
@@ -457,22 +404,12 @@ static void replace_k_and_fill_pieces(void) {
 }
 
 static void a_removed_value_is_returned_although_the_table_fills(void **state) {
-    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK); // at the level before
-    harness_run(h, 2 * SECOND);
-    world.level = FEATURE_PINNED_VALUES;
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
     at(WIRE_OP_READ_PART, fill_pieces);
     assert_int_equal(transact(STEPS(STEP(DO_GET, "k"), STEP(DO_DELETE, "k"))), WIRE_OK);
     assert_true(told.has_value && world.trigger_op == 0);
     assert_int_equal(counted(ENGINE_COUNT_RESULTS_LOST), 0);
     assert_int_equal(write_one(STEPS(PUT("j", 900))), WIRE_OK); // it has given the room back
-}
-
-static void a_removed_value_is_returned_just_after_the_level_has_risen(void **state) {
-    world.level = OLD;
-    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
-    world.level = FEATURE_PINNED_VALUES;
-    assert_int_equal(transact(STEPS(STEP(DO_GET, "k"), STEP(DO_DELETE, "k"))), WIRE_OK);
-    assert_true(told.has_value && counted(ENGINE_COUNT_LEVEL_QUESTIONS) == 1);
 }
 
 static void a_transaction_that_only_reads_runs_again_if_its_value_is_gone(void **state) {
@@ -504,7 +441,7 @@ static void a_conflict_never_names_the_wanted_version(void **state) {
 }
 
 static void the_version_of_a_later_write_is_not_reported(void **state) {
-    world.level = OLD;
+    world.room = CRAMPED;
     at(WIRE_OP_SCAN, change_k);
     assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
     assert_int_equal(told.result.version, 0);
@@ -534,7 +471,7 @@ static void long_results_are_dropped_and_their_loss_repeats_nothing(void **state
 
 static void a_full_cluster_still_deletes(void **state) {
     close_harness(NULL);
-    open_with(4, NEW, 1024);
+    open_with(4, ROOMY, 1024);
     struct outcome outcome = {0};
     char name[8];
     struct engine_call put = {.op = WIRE_OP_PUT, .name = name, .name_length = 4, .value = value};
@@ -553,14 +490,15 @@ static void a_full_cluster_still_deletes(void **state) {
 }
 
 static void each_lack_of_memory_is_reported(void **state) {
-    for (uint32_t level = OLD; level <= NEW; level++) {
+    for (enum room room = ROOMY; room <= CRAMPED; room++) {
         for (uint32_t failing = 1; failing < 6; failing++) {
-            reopen(5, level);
+            reopen(5, room);
             assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
             world.failing_allocation = world.allocations + failing;
             uint16_t status = transact(
                 STEPS(STEP(IF_VALUE, "k", .value = value, .value_length = LARGE), PUT("j", LARGE)));
             assert_true(status == CONCLAVE_SYSTEM || (status == WIRE_OK && told.result.succeeded));
+            world.room = ROOMY;
             assert_int_equal(transact(STEPS(STEP(DO_GET, "k"))), WIRE_OK);
             assert_true(told.has_value);
             assert_int_equal(told.last.status == CONCLAVE_OK, told.last.value_length == LARGE);
@@ -613,7 +551,7 @@ static void release_grant(struct conclave_grant grant) {
 
 static void a_write_under_an_exclusive_grant_does_not_follow_its_downgrade(void **state) {
     for (uint32_t way = 0; way < 4; way++) {
-        reopen(6, NEW);
+        reopen(6, ROOMY);
         const struct conclave_grant grant = acquire(harness_keep(h, 60000), WIRE_MODE_EXCLUSIVE, 0);
         struct conclave_step steps[] = {{CONCLAVE_IF_GRANT, .grant = &grant},
                                         PUT("k", way < 2 ? 1 : LARGE)};
@@ -634,9 +572,9 @@ static void a_write_under_an_exclusive_grant_does_not_follow_its_downgrade(void 
 }
 
 static void a_kept_lock_goes_back_if_its_use_ends_during_a_task(void **state) {
-    static const uint16_t stalls[] = {WIRE_OP_READ_RESULTS, WIRE_OP_GET, WIRE_OP_COMMIT};
+    static const uint16_t stalls[] = {WIRE_OP_UPLOAD, WIRE_OP_GET, WIRE_OP_COMMIT};
     for (uint32_t way = 0; way < 4; way++) {
-        reopen(7, way == 0 ? NEW : OLD);
+        reopen(7, way == 0 ? ROOMY : CRAMPED);
         uint64_t lease = harness_keep(h, 60000);
         struct conclave_grant grant = acquire(lease, WIRE_MODE_EXCLUSIVE, UINT64_MAX);
         const struct conclave_step steps[] = {
@@ -693,7 +631,7 @@ static void readers_of_a_kept_exclusive_lock_do_not_hold_it_exclusively(void **s
 
 static void a_task_sends_no_change_after_a_fork_or_when_it_is_given_up(void **state) {
     for (uint32_t way = 0; way < 2; way++) {
-        reopen(8, NEW);
+        reopen(8, ROOMY);
         assert_int_equal(start(STEPS(PUT("k", 1, .ttl_ms = 60000)), true), WIRE_OK);
         if (way == 0) engine_forked(h->engine, h->now_ns, 77);
         if (way == 1) engine_give_up_task((void *)told.memory);
@@ -706,7 +644,7 @@ static void a_task_sends_no_change_after_a_fork_or_when_it_is_given_up(void **st
 
 static void a_task_ends_with_its_engine_at_any_moment(void **state) {
     for (uint32_t ms = 0; ms < 24; ms++) {
-        reopen(9, ms % 2 ? NEW : OLD);
+        reopen(9, ROOMY);
         assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
         assert_int_equal(start(STEPS(STEP(IF_VERSION, "j", .version = 1), STEP(IF_VERSION, "i"),
                                      STEP(DO_GET, "k", ELSE), STEP(DO_GET, "k", ELSE)),
@@ -723,20 +661,17 @@ SUITE(client_tasks) {
         TEST(small_tasks_are_one_request_and_allocate_nothing),
         TEST(a_transaction_without_results_is_one_commit),
         TEST(a_removed_value_is_returned_although_the_table_fills),
-        TEST(a_removed_value_is_returned_just_after_the_level_has_risen),
         TEST(a_transaction_that_only_reads_runs_again_if_its_value_is_gone),
         TEST(the_timeout_does_not_cost_a_transaction_its_results),
         TEST(bad_transactions_are_not_started),
-        TEST(an_old_cluster_is_asked_now_and_then_and_gets_no_new_change),
-        TEST(a_cluster_without_commits_runs_all_that_is_short),
+        TEST(a_level_that_is_too_low_is_named_and_changes_nothing),
         TEST(a_long_transaction_runs_once_and_names_its_step),
         TEST(too_long_a_transaction_is_not_sent),
         TEST(a_refusal_for_a_level_that_has_fallen_repeats_nothing),
         TEST(spare_calls_pass_the_operations_of_the_caller),
         TEST(a_key_that_changes_after_its_test_is_tested_again),
         TEST(all_requests_of_a_task_share_one_timeout),
-        TEST(a_bad_network_changes_no_result_at_any_level),
-        TEST(a_value_of_another_revision_is_not_the_result_of_a_get),
+        TEST(a_bad_network_changes_no_result),
         TEST(a_conflict_never_names_the_wanted_version),
         TEST(the_version_of_a_later_write_is_not_reported),
         TEST(long_results_are_dropped_and_their_loss_repeats_nothing),

@@ -240,21 +240,6 @@ static void a_busy_node_does_not_make_a_watch_start_later(void **state) {
     harness_close(h);
 }
 
-// Nodes of the first release don't know past revisions. The watch then starts with the first reply.
-static void with_nodes_of_the_first_release_a_watch_starts_later(void **state) {
-    struct harness *h = harness_open(12);
-    h->fake.first_release = true;
-    struct seen seen;
-    watch(h, "x", false, 0, &seen);
-    fake_put(&h->fake, "x");
-    harness_run(h, SECOND);
-    assert_int_equal(seen.count, 0);
-    fake_put(&h->fake, "x");
-    harness_run(h, SECOND);
-    assert_int_equal(seen.count, 1);
-    harness_close(h);
-}
-
 static void a_node_that_is_cut_off_hides_nothing(void **state) {
     for (uint32_t node = 0; node < FAKE_NODES; node++) {
         for (uint64_t seed = 0; seed < 10; seed++) {
@@ -465,7 +450,6 @@ SUITE(client_watch) {
         cmocka_unit_test(what_others_do_after_the_call_is_told),
         cmocka_unit_test(no_delay_makes_a_watch_start_late),
         cmocka_unit_test(a_busy_node_does_not_make_a_watch_start_later),
-        cmocka_unit_test(with_nodes_of_the_first_release_a_watch_starts_later),
         cmocka_unit_test(a_node_that_is_cut_off_hides_nothing),
         cmocka_unit_test(a_dead_node_delays_events_by_one_question),
         cmocka_unit_test(the_problem_ends_when_nodes_answer_again),
