@@ -16,7 +16,6 @@ import "embed"
 //go:embed client/agent/*.h
 //go:embed client/announce/*.c
 //go:embed client/announce/*.h
-//go:embed client/compat/*.c
 //go:embed client/engine/*.c
 //go:embed client/engine/*.h
 //go:embed client/engine/common/*.c

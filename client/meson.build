@@ -1,8 +1,8 @@
 # libconclave, the C client. Begin with engine/engine.h: the protocol, without system calls. library/handle.h adds
-# sockets, a clock and the public API. agent/ serves the bindings, recipes/ has barriers and the like, compat/ the
-# replaced calls, dpdk/ a DPDK transport, and announce/ talks to `conclave lock`.
+# sockets, a clock and the public API. agent/ serves the bindings, recipes/ has barriers and the like,
+# dpdk/ a DPDK transport, and announce/ talks to `conclave lock`.
 conclave_engine = static_library('conclave_engine',
-  'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/writes.c', 'engine/keys.c',
+  'engine/engine.c', 'engine/operations.c', 'engine/cluster.c', 'engine/keys.c',
   'engine/common/counters.c', 'engine/common/entry.c', 'engine/common/timers.c',
   'engine/requests/admit.c', 'engine/requests/agree.c', 'engine/requests/agree_feed.c', 'engine/requests/agree_watch.c',
   'engine/requests/members.c', 'engine/requests/paths.c', 'engine/requests/problem.c', 'engine/requests/question.c',
@@ -42,7 +42,6 @@ conclave_whole = static_library('conclave_whole',
     'library/node_tickets.c', 'library/verifier.c'] : 'library/without_openssl.c',
   'agent/agent.c', 'agent/arguments.c', 'agent/failures.c', 'agent/holding.c', 'agent/items.c', 'agent/pool.c',
   'agent/running.c', 'agent/sending.c', 'agent/waiting.c', 'agent/watching.c',
-  'compat/commit.c', 'compat/keys.c', 'compat/locks.c', 'compat/read.c', 'compat/txn.c', 'compat/unsized.c',
   'recipes/wait.c', 'recipes/guard.c', 'recipes/count.c', 'recipes/barrier.c', 'recipes/group.c',
   'recipes/rate.c', 'recipes/observer.c', 'recipes/follower.c', 'recipes/cache.c',
   include_directories: [inc_public, inc_wire, inc_engine, inc_security, inc_announce, inc_library, inc_names,
@@ -81,7 +80,6 @@ import('pkgconfig').generate(libconclave_shared, name: 'conclave', filebase: 'co
 if server
   # libconclave-dpdk adds DPDK ports to libconclave. It is installed only as a shared library, like DPDK's drivers.
   conclave_dpdk = static_library('conclave_dpdk', 'dpdk/dpdk.c', 'dpdk/options.c', 'dpdk/channel.c',
-    'dpdk/unsized.c',
     include_directories: [inc_public, inc_port, inc_engine, inc_library, inc_names])
   client_dpdk_dep = declare_dependency(link_with: conclave_dpdk, dependencies: [client_dep, port_dpdk_dep])
   libconclave_dpdk = shared_library('conclave-dpdk', link_whole: conclave_dpdk, link_with: libconclave_shared,

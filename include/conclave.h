@@ -55,7 +55,6 @@
 //     conclave/nodes.h     the state of each node; conclave/trace.h says where it spends its time
 //     conclave/queue.h     a completion queue instead of callbacks
 //     conclave/call.h      one function for most single requests, by their numbers
-//     conclave/compat.h    earlier forms of calls
 //     conclave/agent.h     the entry for clients in other languages
 //     conclave/admin.h     members and backups
 //     conclave/access.h    roles, identities and quotas
@@ -429,7 +428,6 @@ struct conclave_node;  // conclave/nodes.h, as are the next three
 struct conclave_health;
 struct conclave_release;
 struct conclave_counter;
-struct conclave_key;        // conclave/compat.h
 struct conclave_txn_result; // conclave/keys.h
 struct conclave_entry;      // conclave/keys.h
 struct conclave_trace;      // conclave/trace.h
@@ -458,15 +456,15 @@ struct conclave_result {
     uint64_t count;  // number of records that exist; force_release: holders that lost the lock;
                      // acquire_all: index of the name that is not free; txn: of the refused action
     uint64_t next;   // lease_list, node_traces: where to continue; lease_list: 0 after the last
-    const struct conclave_claim *claims;       // holders, queue
-    const struct conclave_lease *leases;       // lease_list
-    const struct conclave_key *keys;           // get and range of compat.h, beside `entries`
+    const struct conclave_claim *claims; // holders, queue
+    const struct conclave_lease *leases; // lease_list
+    const void *reserved;
     const struct conclave_txn_result *results; // txn: one for each action of the executed branch
     const struct conclave_counter *counters;   // node_counters
     const struct conclave_node *node;          // node_status
     const struct conclave_trace *traces;       // node_traces
     uint64_t round_trip_us; // time from request to answer; 0 after a retry, or without a packet
-    const struct conclave_health *health;   // node_status; NULL: the node runs an older release
+    const struct conclave_health *health;   // node_status
     const struct conclave_place *places;    // places
     const struct conclave_holder *holder;   // lease_holder
     const struct conclave_release *release; // node_status
@@ -543,8 +541,6 @@ uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index);
 #endif
 
 #include "conclave/call.h"
-#include "conclave/commit.h"
-#include "conclave/compat.h"
 #include "conclave/election.h"
 #include "conclave/groups.h"
 #include "conclave/holders.h"

@@ -56,8 +56,8 @@ DATAPLANE_LIMITS = {"client": ["dataplane/port"], "gateway": [], "bindings": []}
 # Module: (headers that others may include, modules that it may use). It may use only modules above it.
 MODULES: dict[str, tuple[str, str]] = {
     "include": ("conclave.h", "include/conclave"),
-    "include/conclave": ("compat.h leases.h locks.h nodes.h queue.h "
-                         "access.h admin.h agent.h call.h commit.h dpdk.h election.h groups.h holders.h kept.h keys.h "
+    "include/conclave": ("leases.h locks.h nodes.h queue.h "
+                         "access.h admin.h agent.h call.h dpdk.h election.h groups.h holders.h kept.h keys.h "
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("alarm.h base.h clocks.h conclave_random.h duration.h histogram.h log_output.h logging.h "
@@ -154,7 +154,6 @@ MODULES: dict[str, tuple[str, str]] = {
                        "security"),
     "client/dpdk": ("", f"{PUBLIC} protocol/wire dataplane/port client/library"),
     "client/agent": ("", f"{PUBLIC} client/engine/common client/library"),
-    "client/compat": ("", f"{PUBLIC} protocol/wire client/library"),
     "client/recipes": ("", f"{PUBLIC} client/engine/common client/library"),
     "cli/base": ("cli.h", PUBLIC),
     "cli/guard": ("hold.h", f"{PUBLIC} client/announce cli/base"),

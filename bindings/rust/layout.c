@@ -191,7 +191,7 @@ AT(conclave_result, count, 128, 8);
 AT(conclave_result, next, 136, 8);
 AT(conclave_result, claims, 144, 8);
 AT(conclave_result, leases, 152, 8);
-AT(conclave_result, keys, 160, 8);
+AT(conclave_result, reserved, 160, 8);
 AT(conclave_result, results, 168, 8);
 AT(conclave_result, counters, 176, 8);
 AT(conclave_result, node, 184, 8);

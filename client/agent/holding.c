@@ -282,7 +282,7 @@ bool agent_hold_reuse(struct agent_item *item, const struct conclave_agent_call 
         .name = call->name.data,
         .name_length = (uint32_t)call->name.length,
         .lease = lease->number,
-        .acquire_flags = engine_acquire_flags_for(handle_keep_ns(call->keep_ms), NULL, NULL),
+        .keep_ns = handle_keep_ns(call->keep_ms),
         .user = &user,
     };
     if (!handle_reuse_grant(item->group->handle, &acquire, &item->grant)) return false;

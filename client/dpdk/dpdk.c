@@ -57,8 +57,6 @@ enum conclave_status conclave_dpdk_start(const struct conclave_dpdk_options *opt
     *result = NULL;
     struct port_dpdk_options port;
     struct port_dpdk_queue queue;
-    struct conclave_dpdk_options grown = {0};
-    if (options->size == OPTIONS_FIRST_BYTES) options = options_grow(options, &grown);
     if (!SIZED_FITS(options) || (options->queue && !SIZED_FITS(options->queue))) {
         (void)snprintf(error, CONCLAVE_ERROR_BYTES, SIZED_REFUSAL);
         return CONCLAVE_BAD_REQUEST;

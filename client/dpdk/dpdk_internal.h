@@ -44,11 +44,6 @@ struct conclave_dpdk {
 };
 
 // ---- options.c
-// The size of conclave_dpdk_options before the struct grew.
-#define OPTIONS_FIRST_BYTES offsetof(struct conclave_dpdk_options, vlan)
-// Copies options of that size to `zeroed`, and returns it.
-const struct conclave_dpdk_options *options_grow(const void *first,
-                                                 struct conclave_dpdk_options *zeroed);
 // Fills in all of `to`, and `queue` if `to` refers to it. False: `error` contains a sentence.
 bool options_convert(const struct conclave_dpdk_options *from, struct port_dpdk_options *to,
                      struct port_dpdk_queue *queue, char error[CONCLAVE_ERROR_BYTES]);

@@ -92,12 +92,6 @@ static bool convert_link(const struct conclave_dpdk_options *from, struct port_d
     return true;
 }
 
-const struct conclave_dpdk_options *options_grow(const void *first,
-                                                 struct conclave_dpdk_options *zeroed) {
-    memcpy(zeroed, first, offsetof(struct conclave_dpdk_options, size));
-    return zeroed;
-}
-
 bool options_convert(const struct conclave_dpdk_options *from, struct port_dpdk_options *to,
                      struct port_dpdk_queue *queue, char error[CONCLAVE_ERROR_BYTES]) {
     *to = (struct port_dpdk_options){.eal = from->eal, .device = from->device};

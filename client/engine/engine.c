@@ -71,7 +71,6 @@ static size_t place_parts(struct engine *engine, struct layout *layout,
     locks_place(&engine->locks, layout, &engine->requests);
     watches_place(&engine->watches, layout, &engine->requests);
     transfers_place(&engine->transfers, layout, &engine->requests);
-    writes_place(&engine->writes, layout, &engine->locks, &engine->transfers);
     return requests_place(&engine->requests, layout, room);
 }
 

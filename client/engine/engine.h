@@ -75,14 +75,8 @@ uint16_t engine_transact(struct engine *engine, uint64_t now_ns,
 // Stops an open task from sending anything more. `done` runs at once, or with the next tick.
 void engine_give_up_task(struct key_task *task);
 
-// ---------------------------------------------------------------- commits and large values
+// ---------------------------------------------------------------- large values
 
-// The steps and their bytes must stay valid until `done`. The engine uploads what does not fit into one
-// request. The result is that of WIRE_OP_COMMIT, with WIRE_UNKNOWN only if the commit itself was sent.
-// The status is WIRE_BUSY if the uploads got lost several times. The call itself returns
-// WIRE_TOO_LARGE for a long value. Commits with uploads queue, and others may overtake them.
-uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conclave_step *steps,
-                       uint32_t count, engine_done_fn done, void *context);
 // Reads a large value into `buffer`, which has large.length bytes and must stay valid until `done`. The
 // name is copied. The result is WIRE_NOT_FOUND if the upload is gone, because the key has changed.
 // The timeout counts from the latest part, so that a watch gets past each value on a slow line too.
@@ -90,7 +84,7 @@ uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conc
 uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
                       uint32_t name_length, struct wire_large large, void *buffer,
                       engine_done_fn done, void *context);
-// Ends the fetch, the commit, or the read or change of engine_start() that has this context, if
+// Ends the fetch, or the read or change of engine_start() that has this context, if
 // there is one. Calls `done` at once, with WIRE_CANCELLED, or with WIRE_UNKNOWN if the change was
 // sent. That change is never sent again. Releases, revocations and grants of leases go on.
 void engine_give_up_call(struct engine *engine, const void *context);
@@ -102,19 +96,13 @@ uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
                         void *context);
 // Acquires several locks at once, or none of them. list: an array of struct wire_wanted, each
 // followed by its name, as in WIRE_OP_ACQUIRE_ALL. The engine copies it. In the result `amount` is
-// the position of the name that another client holds.
+// the position of the name that another client holds. `user` must not be NULL.
 uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
                             uint32_t length, uint64_t lease, uint64_t wait_ms,
                             const struct engine_user *user, engine_done_fn done, void *context);
 uint16_t engine_release(struct engine *engine, uint64_t now_ns,
                         const struct engine_release_options *options, engine_done_fn done,
                         void *context);
-// Stops waiting. WIRE_OK: the callback of the acquisition will report the outcome. WIRE_NOT_FOUND:
-// nothing waits for this name under this lease.
-uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, const char *name,
-                       uint32_t name_length, uint64_t lease);
-// The same for the acquire with this context.
-uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns, const void *context);
 // Ends the acquire with this context at once, if there is one, and calls its `done` with WIRE_CANCELLED.
 // The engine then withdraws the acquire at the cluster, as after WIRE_UNKNOWN.
 // A conversion of a hold goes on instead, until the cluster has cancelled or granted it. False: no
@@ -122,10 +110,6 @@ uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns, const void *
 bool engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context);
 // Is the operation with this context an acquire that has re-entered? Then only its result is due.
 bool engine_has_reentered(const struct engine *engine, const void *context);
-// The newest token with which the caller holds the name, under a lease that is certainly alive at
-// now_ns. 0: not held.
-uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
-                           const char *name, uint32_t name_length);
 
 uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
                         const struct engine_convert_options *options, engine_done_fn done,
@@ -135,18 +119,16 @@ uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *na
 // Call this before engine_close(): it gives back all locks that are only kept. Returns the number
 // of such returns, other releases and abandoned acquires that the cluster has not yet confirmed.
 uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns);
-// Fast paths for a kept lock, which the engine still has from an earlier acquire. After token 0 or
-// false, nothing has happened: call engine_acquire() or engine_release(). *hold needs options.user.
+// The fast path for a kept lock, which the engine still has from an earlier acquire. It needs
+// options.user. After token 0, nothing has happened: call engine_acquire().
 uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
                            const struct engine_acquire_options *options, uint64_t *hold);
-// Sets *goes_back if the next tick returns the lock to the cluster.
-bool engine_release_kept(struct engine *engine, uint64_t now_ns,
-                         const struct engine_release_options *options, bool *goes_back);
 
 // A hold is one acquire with an id (struct conclave_grant). A release also returns WIRE_NOT_HOLDER.
 uint16_t engine_hold_release(struct engine *engine, uint64_t now_ns, uint64_t hold,
                              engine_done_fn done, void *context);
-// Like engine_release_kept().
+// The fast path for a kept lock. After false, nothing has happened. Sets *goes_back if the next tick
+// returns the lock to the cluster.
 bool engine_hold_release_kept(struct engine *engine, uint64_t now_ns, uint64_t hold,
                               bool *goes_back);
 bool engine_hold_is_held(const struct engine *engine, uint64_t now_ns, uint64_t hold);
@@ -154,7 +136,7 @@ uint64_t engine_hold_token(const struct engine *engine, uint64_t now_ns, uint64_
                            uint32_t index);
 
 // Call these before a write that a lock's token fences, and when the write's status is final.
-// engine_start(), engine_commit() and engine_transact() do this by themselves. A token that is
+// engine_transact() does this by itself. A token that is
 // ENGINE_STANDING_RELEASED must not be sent, because the caller has released its lock.
 enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
                                         uint32_t name_length, uint64_t token,
@@ -175,10 +157,6 @@ static inline uint16_t engine_lock_release(struct engine *engine, uint64_t now_n
     struct engine_release_options options = {
         .name = name, .name_length = name_length, .token = token};
     return engine_release(engine, now_ns, &options, done, context);
-}
-static inline uint64_t engine_lock_held(const struct engine *engine, uint64_t now_ns,
-                                        const char *name, uint32_t name_length) {
-    return engine_held_token(engine, now_ns, WIRE_SPACE_LOCK, name, name_length);
 }
 
 // ---------------------------------------------------------------- watches

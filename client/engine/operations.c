@@ -11,17 +11,10 @@ static bool may_start(struct engine *engine, uint64_t now_ns) {
 uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
                       engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
-    if (call->op == WIRE_OP_TXN) return writes_start_txn(&engine->writes, call, done, context);
     return request_start(&engine->requests, call, done, context);
 }
 
 // ---------------------------------------------------------------- transfers
-
-uint16_t engine_commit(struct engine *engine, uint64_t now_ns, const struct conclave_step *steps,
-                       uint32_t count, engine_done_fn done, void *context) {
-    if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
-    return writes_start_commit(&engine->writes, steps, count, done, context);
-}
 
 uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
                       uint32_t name_length, struct wire_large large, void *buffer,
@@ -32,7 +25,7 @@ uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
 }
 
 void engine_give_up_call(struct engine *engine, const void *context) {
-    writes_give_up(&engine->writes, context);
+    transfer_give_up(&engine->transfers, context);
 }
 
 // ---------------------------------------------------------------- leases
@@ -94,17 +87,6 @@ uint16_t engine_release(struct engine *engine, uint64_t now_ns,
     return grant_release(&engine->locks, options, done, context);
 }
 
-uint16_t engine_cancel(struct engine *engine, uint64_t now_ns, uint8_t space, const char *name,
-                       uint32_t name_length, uint64_t lease) {
-    requests_advance(&engine->requests, now_ns);
-    return claim_cancel(&engine->locks, space, name, name_length, lease);
-}
-
-uint16_t engine_cancel_with(struct engine *engine, uint64_t now_ns, const void *context) {
-    requests_advance(&engine->requests, now_ns);
-    return claim_cancel_with(&engine->locks, context);
-}
-
 bool engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *context) {
     requests_advance(&engine->requests, now_ns);
     return claim_give_up(&engine->locks, context);
@@ -117,11 +99,6 @@ bool engine_has_reentered(const struct engine *engine, const void *context) {
                    request->result.status == WIRE_OK;
     }
     return false;
-}
-
-uint64_t engine_held_token(const struct engine *engine, uint64_t now_ns, uint8_t space,
-                           const char *name, uint32_t name_length) {
-    return grant_held_token(&engine->locks, now_ns, space, name, name_length);
 }
 
 uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
@@ -177,12 +154,6 @@ uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
                            const struct engine_acquire_options *options, uint64_t *hold) {
     requests_advance(&engine->requests, now_ns);
     return keep_reuse(&engine->locks, options, hold);
-}
-
-bool engine_release_kept(struct engine *engine, uint64_t now_ns,
-                         const struct engine_release_options *options, bool *goes_back) {
-    requests_advance(&engine->requests, now_ns);
-    return keep_release(&engine->locks, options, goes_back);
 }
 
 // ---------------------------------------------------------------- watches

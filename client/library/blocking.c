@@ -4,37 +4,6 @@
 
 #include "result_copy.h"
 
-// Copies a text with its final zero to the caller's room.
-static const void *move_to_room(struct blocking_waiter *waiter, const void *text, uint32_t length) {
-    if (waiter->room_bytes < length + 1u) {
-        waiter->too_small = true;
-        return NULL;
-    }
-    char *to = memcpy(waiter->room, text, length + 1u);
-    waiter->room += length + 1u;
-    waiter->room_bytes -= length + 1u;
-    return to;
-}
-
-static void move_texts(struct blocking_waiter *waiter, uint32_t listed) {
-    struct conclave_entry *entries = waiter->result.entries ? waiter->entries : NULL;
-    for (uint32_t i = 0; entries && i < listed; i++) {
-        entries[i] = waiter->result.entries[i];
-        entries[i].name = move_to_room(waiter, entries[i].name, entries[i].name_length);
-        if (entries[i].value)
-            entries[i].value = move_to_room(waiter, entries[i].value, entries[i].value_length);
-    }
-    struct conclave_key *keys = waiter->result.keys ? waiter->list : NULL;
-    struct conclave_txn_result *results = waiter->result.results ? waiter->list : NULL;
-    for (uint32_t i = 0; keys && i < listed; i++) {
-        keys[i].name = move_to_room(waiter, keys[i].name, (uint32_t)strlen(keys[i].name));
-        keys[i].value = move_to_room(waiter, keys[i].value, keys[i].value_length);
-    }
-    for (uint32_t i = 0; results && i < listed; i++) {
-        results[i].value = move_to_room(waiter, results[i].value, results[i].value_length);
-    }
-}
-
 static void move_value(struct blocking_waiter *waiter, const struct conclave_result *result) {
     uint32_t bytes = result->value_length;
     if (bytes > waiter->room_bytes) bytes = (uint32_t)waiter->room_bytes;
@@ -69,24 +38,22 @@ void waiter_done(void *context, const struct conclave_result *result) {
     if (result->entries && waiter->key_copy)
         *waiter->key_copy = copy_entry_to_heap(result->entries);
     if (result->node) waiter->node = *result->node;
-    if (result->entries && waiter->entry) *waiter->entry = *result->entries;
-    if (result->name && waiter->name) strcpy(waiter->name, result->name);
     if (result->value) move_value(waiter, result);
     if (waiter->result.listed > waiter->max) waiter->result.listed = waiter->max;
     const struct {
         const void *records;
         size_t bytes;
     } lists[] = {
-        {result->claims, sizeof *result->claims},   {result->counters, sizeof *result->counters},
-        {result->leases, sizeof *result->leases},   {result->keys, sizeof *result->keys},
-        {result->results, sizeof *result->results}, {result->traces, sizeof *result->traces},
+        {result->claims, sizeof *result->claims},
+        {result->counters, sizeof *result->counters},
+        {result->leases, sizeof *result->leases},
+        {result->traces, sizeof *result->traces},
     };
     uint32_t listed = waiter->result.listed;
     for (uint32_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         if (lists[i].records && listed)
             memcpy(waiter->list, lists[i].records, listed * lists[i].bytes);
     }
-    move_texts(waiter, listed);
 }
 
 #define CLEAN_UP_NS (100 * MS_NS)
@@ -131,7 +98,7 @@ enum conclave_status waiter_wait(conclave_t *handle, struct blocking_waiter *wai
         handle_await(handle, HANDLE_ROUND_NS);
     handle->polls_until_ns = 0;
     if (!waiter->done && !wait_interrupted(handle, waiter)) return CONCLAVE_CANCELLED;
-    return waiter->too_small ? CONCLAVE_TOO_LARGE : waiter->result.status;
+    return waiter->result.status;
 }
 
 // ---------------------------------------------------------------- raw engine results
@@ -251,16 +218,23 @@ enum conclave_status conclave_lock_release(conclave_t *handle, const char *name,
 
 enum conclave_status conclave_lock_release_under(conclave_t *handle, const char *name,
                                                  uint64_t token, uint64_t lease) {
-    if (handle_release_kept(handle, name, token, lease)) return CONCLAVE_OK;
     struct blocking_waiter waiter = {0};
     return WAIT_FOR(&waiter, conclave_lock_release_under_start, handle, name, token, lease);
+}
+
+// Stores the token that holds, or that of the newest holder.
+static enum conclave_status store_newest(const struct blocking_waiter *waiter,
+                                         enum conclave_status status, uint64_t *newest) {
+    if (status == CONCLAVE_OK || status == CONCLAVE_STALE_TOKEN)
+        store(newest, waiter->result.token);
+    return status;
 }
 
 enum conclave_status conclave_lock_check(conclave_t *handle, const char *name, uint64_t token,
                                          uint64_t *newest) {
     struct blocking_waiter waiter = {0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_check_start, handle, name, token);
-    return store_token(&waiter, status, newest);
+    return store_newest(&waiter, status, newest);
 }
 
 enum conclave_status conclave_lock_force_release(conclave_t *handle, const char *name,
@@ -292,7 +266,7 @@ enum conclave_status conclave_election_check(conclave_t *handle, const char *nam
     struct blocking_waiter waiter = {0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_check_start, handle, name, token);
-    return store_token(&waiter, status, newest);
+    return store_newest(&waiter, status, newest);
 }
 
 enum conclave_status conclave_election_force_release(conclave_t *handle, const char *name,

@@ -9,17 +9,13 @@ struct blocking_waiter {
     // Set by the caller: where to copy what is valid only during the callback.
     void *list; // room for at most `max` elements of a result's list
     uint32_t max;
-    char *room; // room for their texts, or for one value
+    char *room; // room for the result's value
     size_t room_bytes;
-    char *name;                          // room for result.name, or NULL
-    struct conclave_entry *entries;      // instead of `list`, for a scan
-    struct conclave_entry *entry;        // for a read, whose texts stay where they are
     const struct conclave_result **copy; // this and key_copy get a copy that the caller frees
     const struct conclave_entry **key_copy;
 
     char *reason; // the waiting thread's buffer for conclave_reason()
     bool done;
-    bool too_small; // `room` was too small
     struct conclave_result result;
     struct conclave_node node;
 };
@@ -66,14 +62,6 @@ static inline bool waiter_was_refused(const struct blocking_waiter *waiter,
 // Stores the value if the caller wants it.
 static inline void store(uint64_t *to, uint64_t value) {
     if (to) *to = value;
-}
-// Stores the token of the grant, or that of another holder if the lock is taken.
-static inline enum conclave_status store_token(const struct blocking_waiter *waiter,
-                                               enum conclave_status status, uint64_t *token) {
-    bool tells =
-        status == CONCLAVE_OK || status == CONCLAVE_WOULD_BLOCK || status == CONCLAVE_STALE_TOKEN;
-    if (tells) store(token, waiter->result.token);
-    return status;
 }
 // These two store only after CONCLAVE_OK, and return the status.
 static inline enum conclave_status store_if_ok(enum conclave_status status, uint64_t *to,

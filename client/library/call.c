@@ -28,7 +28,6 @@ static bool is_offered(enum conclave_operation operation) {
     case CONCLAVE_OP_PUT:
     case CONCLAVE_OP_DELETE:
     case CONCLAVE_OP_ADD:
-    case CONCLAVE_OP_TXN:
     case CONCLAVE_OP_LEASE_KEEPALIVE_MANY:
     case CONCLAVE_OP_FORGET:
     case CONCLAVE_OP_RAISE:
@@ -88,8 +87,7 @@ static bool is_sound(const struct conclave_request *request) {
         (!request->name || (!zeros && memchr(request->name, 0, request->name_length))))
         return false;
     return (request->value || request->value_length == 0) && (mode | request->space) <= UINT8_MAX &&
-           request->count <= UINT16_MAX &&
-           (request->txn != NULL) == (request->operation == CONCLAVE_OP_TXN) &&
+           request->count <= UINT16_MAX && request->reserved == NULL &&
            (request->endpoint == 0 || wire_op_is_local((uint16_t)request->operation));
 }
 
@@ -120,24 +118,6 @@ static enum conclave_status start_release(conclave_t *handle, const struct engin
     return handle_release(handle, call->mode, name, call->token, call->lease, done, context);
 }
 
-static enum conclave_status start_txn(conclave_t *handle, const struct conclave_txn *txn,
-                                      conclave_done_fn done, void *context) {
-    if (txn->status != CONCLAVE_OK) return txn->status;
-    if (txn->length == 0) return CONCLAVE_BAD_REQUEST; // nothing to do
-    uint64_t value[WIRE_VALUE_MAX / 8];
-    memcpy(value, txn->bytes, txn->length);
-    struct wire_txn head = {.compares = txn->compares, .thens = txn->thens, .elses = txn->elses};
-    memcpy(value, &head, sizeof head);
-    struct engine_call call = {
-        .op = WIRE_OP_TXN, .value = value, .value_length = (uint16_t)txn->length};
-    return handle_start(handle, &call, done, context);
-}
-
-static bool has_fields(const struct engine_call *call) {
-    return call->mode || call->name_length || call->value_length || call->count || call->lease ||
-           call->token || call->amount;
-}
-
 enum conclave_status conclave_call(conclave_t *handle, const struct conclave_request *request,
                                    conclave_done_fn done, void *context) {
     if (!request || !is_sound(request)) return CONCLAVE_BAD_REQUEST;
@@ -161,9 +141,6 @@ enum conclave_status conclave_call(conclave_t *handle, const struct conclave_req
         return call_start_acquire(handle, &call, done, context);
     case WIRE_OP_RELEASE:
         return start_release(handle, &call, done, context);
-    case WIRE_OP_TXN:
-        return has_fields(&call) ? CONCLAVE_BAD_REQUEST
-                                 : start_txn(handle, request->txn, done, context);
     default:
         return handle_start(handle, &call, done, context);
     }

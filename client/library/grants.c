@@ -55,7 +55,7 @@ static enum conclave_status grants_read_options(const char *name,
         .value_length = (uint16_t)from->value_length,
         .lease = from->lease,
         .wait_ms = from->wait_ms,
-        .acquire_flags = engine_acquire_flags_for(handle_keep_ns(from->keep_ms), NULL, NULL),
+        .keep_ns = handle_keep_ns(from->keep_ms),
         .user = &to->user,
     };
     return handle_take_name(name, &to->options.name_length) ? CONCLAVE_OK : CONCLAVE_BAD_REQUEST;

@@ -47,14 +47,6 @@ static void handle_tell_lost(void *context, conclave_lost_fn lost, void *lost_co
     lost(lost_context, lease, (enum conclave_status)reason);
 }
 
-static void tell_wanted(void *context, struct engine_acquire_flags acquire_flags, const char *name,
-                        uint64_t token) {
-    conclave_t *handle = context;
-    if (handle->closing) return;
-    HANDLE_CALLBACK(handle);
-    acquire_flags.on_wanted(acquire_flags.context, name, token);
-}
-
 static void tell_user(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
                       uint16_t reason) {
     const struct conclave_grant grant = {context, hold, token};
@@ -119,7 +111,6 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .notice = tell_notice,
         .taken = tell_taken,
         .tell_lost = handle_tell_lost,
-        .tell_wanted = tell_wanted,
         .tell_user = tell_user,
         .note_lease = from->revoke_on_exit ? revoker_note_lease : NULL,
         .read_watchdog = read_watchdog,

@@ -57,8 +57,6 @@ struct handle_call { // an operation of the caller, until its callback
     bool abandoned;        // the program has given it up, and gets no callback
     uint8_t gain;          // enum queue_gain: what its result gives the program
     struct key_task *task; // NULL: the operation is no task
-    char *buffer;          // these two only for conclave_read()
-    size_t buffer_bytes;
 };
 
 // As an id: the watch is closed, but a request still uses its slot.
@@ -316,13 +314,6 @@ bool handle_take_name(const char *name, uint32_t *length);      // false: its le
 enum conclave_status handle_start_named(conclave_t *handle, struct engine_call *call,
                                         const char *name, const void *value, uint32_t value_length,
                                         conclave_done_fn done, void *context);
-enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const char *prefix,
-                                        const char *after, uint32_t max, conclave_done_fn done,
-                                        void *context);
-
-// ---- key_calls.c: like handle_take_call(), but also fills in the task
-bool handle_take_task(conclave_t *handle, conclave_done_fn done, void *context,
-                      struct handle_target *target, struct engine_task *task);
 
 // ---- locks.c: like handle_start(), for locks and leaderships
 enum conclave_status handle_acquire(conclave_t *handle,
@@ -357,14 +348,10 @@ static inline bool handle_times_fit(uint64_t wait_ms, uint64_t keep_ms) {
 static inline uint64_t handle_keep_ns(uint64_t keep_ms) {
     return keep_ms == CONCLAVE_KEEP_FOREVER ? UINT64_MAX : keep_ms * MS_NS;
 }
-enum conclave_status handle_convert(conclave_t *handle,
-                                    const struct engine_convert_options *convert,
-                                    conclave_done_fn done, void *context);
 // The fast path of a blocking acquire or release of a kept lock. 0 or false: nothing happened.
 uint64_t handle_reuse_kept(conclave_t *handle, const struct engine_acquire_options *acquire,
                            uint64_t *hold);
 bool handle_release_kept_hold(conclave_t *handle, uint64_t hold);
-bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, uint64_t lease);
 
 // ---- blocking.c
 // A recipe that waits begins with RECIPE_INTERRUPTIBLE(). After conclave_interrupt(), all its blocking
@@ -432,9 +419,8 @@ struct key_watch { // the state beside the watch's struct handle_watch
     bool prefix;
     bool listing; // the watch still reads the keys that exist
     bool asking;  // a page or a fetch is open
-    // True: the buffer is allocated for each large value. False: it is the program's.
-    bool owns_buffer;
-    char *buffer;
+    bool reads_large;
+    char *buffer; // allocated for each large value
     size_t buffer_bytes;
     uint64_t revision; // the next event has this revision or a later one ...
     uint32_t number;   // ... and this number in it, or a later one
@@ -445,8 +431,6 @@ struct key_watch { // the state beside the watch's struct handle_watch
     struct key_watch_name name;
 };
 
-enum conclave_status key_watch_open(conclave_t *handle, const struct conclave_key_watch *wanted,
-                                    bool owns_buffer, uint64_t *id);
 void key_watch_close(struct key_watch *watch);
 
 // ---- watch.c

@@ -30,17 +30,6 @@ uint64_t handle_reuse_kept(conclave_t *handle, const struct engine_acquire_optio
                : 0;
 }
 
-bool handle_release_kept(conclave_t *handle, const char *name, uint64_t token, uint64_t lease) {
-    if (!atomic_load(&handle->has_kept)) return false;
-    HANDLE_USE(handle, false);
-    struct engine_release_options release = {.name = name, .token = token, .lease = lease};
-    if (!is_undisturbed(handle) || !handle_take_name(name, &release.name_length)) return false;
-    bool goes_back;
-    if (!engine_release_kept(handle->engine, catch_up(handle), &release, &goes_back)) return false;
-    if (goes_back && !handle->background) handle_process_ring(handle);
-    return true;
-}
-
 bool handle_release_kept_hold(conclave_t *handle, uint64_t hold) {
     if (!atomic_load(&handle->has_kept)) return false;
     HANDLE_USE(handle, false);
@@ -94,22 +83,17 @@ uint32_t conclave_lease_locks(const conclave_t *handle, uint64_t lease) {
 
 // ---------------------------------------------------------------- conversions
 
-enum conclave_status handle_convert(conclave_t *handle,
-                                    const struct engine_convert_options *convert,
-                                    conclave_done_fn done, void *context) {
+static enum conclave_status kept_start_conversion(conclave_t *handle, uint64_t hold, uint8_t mode,
+                                                  uint64_t wait_ms, conclave_done_fn done,
+                                                  void *context) {
+    const struct engine_convert_options convert = {.hold = hold, .mode = mode, .wait_ms = wait_ms};
+    if (hold == 0) return CONCLAVE_NOT_HOLDER;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     return handle_started(
         handle, &target,
-        engine_convert(handle->engine, handle_now_ns(), convert, target.done, target.call));
-}
-
-static enum conclave_status kept_start_conversion(conclave_t *handle, uint64_t hold, uint8_t mode,
-                                                  uint64_t wait_ms, conclave_done_fn done,
-                                                  void *context) {
-    const struct engine_convert_options convert = {.hold = hold, .mode = mode, .wait_ms = wait_ms};
-    return hold ? handle_convert(handle, &convert, done, context) : CONCLAVE_NOT_HOLDER;
+        engine_convert(handle->engine, handle_now_ns(), &convert, target.done, target.call));
 }
 
 enum conclave_status conclave_grant_downgrade_start(const struct conclave_grant *grant,

@@ -20,7 +20,7 @@ static void key_calls_tell(void *context, struct conclave_result *result, uint16
 static void ignore_result(void *context, const struct conclave_result *result) {}
 
 // Each task needs a slot, because that has its memory. No caller can abandon one without `done`.
-bool handle_take_task(conclave_t *handle, conclave_done_fn done, void *context,
+static bool take_task(conclave_t *handle, conclave_done_fn done, void *context,
                       struct handle_target *target, struct engine_task *task) {
     if (!handle_take_call(handle, done ? done : ignore_result, done ? context : handle->tasks,
                           target))
@@ -38,7 +38,7 @@ enum conclave_status conclave_key_get_start(conclave_t *handle, const void *name
     struct handle_target target;
     struct engine_task task;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
+    if (!take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
     return handle_started(handle, &target,
                           engine_get(handle->engine, handle_start_ns(handle), &options, &task));
 }
@@ -50,7 +50,7 @@ enum conclave_status conclave_keys_list_start(conclave_t *handle,
     struct engine_task task;
     if (!options || !SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
+    if (!take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
     return handle_started(handle, &target,
                           engine_list(handle->engine, handle_start_ns(handle), options, &task));
 }
@@ -76,7 +76,7 @@ static enum conclave_status start_transaction(conclave_t *handle,
         !has_own_grants(handle, transaction->steps, transaction->count))
         return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    if (!handle_take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
+    if (!take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
     return handle_started(
         handle, &target,
         engine_transact(handle->engine, handle_start_ns(handle), transaction, &task));

@@ -34,7 +34,7 @@ static bool key_watch_tell(struct key_watch *watch, struct conclave_event event)
 static bool key_watch_make_room(struct key_watch *watch, uint32_t length) {
     if (length < watch->buffer_bytes) return true;
     char *larger =
-        watch->owns_buffer && length <= WIRE_LARGE_MAX ? realloc(watch->buffer, length + 1u) : NULL;
+        watch->reads_large && length <= WIRE_LARGE_MAX ? realloc(watch->buffer, length + 1u) : NULL;
     if (!larger) return false;
     watch->buffer = larger;
     watch->buffer_bytes = length + 1u;
@@ -45,7 +45,6 @@ static bool key_watch_make_room(struct key_watch *watch, uint32_t length) {
 static char *take_buffer(struct key_watch *watch) {
     char *buffer = watch->buffer;
     watch->joining.upload = 0;
-    if (!watch->owns_buffer) return NULL;
     watch->buffer = NULL;
     watch->buffer_bytes = 0;
     return buffer;
@@ -182,7 +181,7 @@ static uint16_t start_watching(struct key_watch *watch) {
         .name = watch->name.bytes,
         .name_length = watch->name.length,
         .from = watch->revision,
-        .parts = watch->owns_buffer || watch->buffer_bytes > 0,
+        .parts = watch->reads_large,
         .on_event = key_watch_on_event,
         .on_end = key_watch_on_end,
         .is_paused = is_paused,
@@ -257,14 +256,16 @@ static void proceed(struct key_watch *watch) {
     if (status != WIRE_OK) key_watch_end(watch, status, 0);
 }
 
-static bool key_watch_is_sound(const struct conclave_key_watch *wanted) {
-    return SIZED_FITS(wanted) && wanted->on_event && name_fits(wanted->name, wanted->name_length) &&
-           (wanted->prefix || wanted->name_length > 0) && !(wanted->present && wanted->from) &&
-           (wanted->buffer || wanted->buffer_bytes == 0);
+static bool key_watch_is_sound(const struct conclave_keys_watch_options *wanted) {
+    if (!wanted || !SIZED_FITS(wanted)) return false;
+    if (wanted->flags & ~CONCLAVE_READ_NO_LARGE || wanted->reserved != 0) return false;
+    return wanted->on_event && name_fits(wanted->name, wanted->name_length) &&
+           (wanted->prefix || wanted->name_length > 0) && !(wanted->present && wanted->from);
 }
 
-enum conclave_status key_watch_open(conclave_t *handle, const struct conclave_key_watch *wanted,
-                                    bool owns_buffer, uint64_t *id) {
+enum conclave_status conclave_keys_watch(conclave_t *handle,
+                                         const struct conclave_keys_watch_options *wanted,
+                                         uint64_t *id) {
     if (!key_watch_is_sound(wanted)) return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     handle_enter(handle);
@@ -281,9 +282,7 @@ enum conclave_status key_watch_open(conclave_t *handle, const struct conclave_ke
                                 .id = OWN_IDS + ++handle->key_watches_opened,
                                 .prefix = wanted->prefix != 0,
                                 .listing = wanted->present != 0,
-                                .owns_buffer = owns_buffer,
-                                .buffer = wanted->buffer,
-                                .buffer_bytes = wanted->buffer_bytes,
+                                .reads_large = !(wanted->flags & CONCLAVE_READ_NO_LARGE),
                                 .revision = wanted->from};
     set_name(&watch->name, wanted->name, wanted->name_length);
     uint16_t status = start_next(watch);
@@ -292,23 +291,6 @@ enum conclave_status key_watch_open(conclave_t *handle, const struct conclave_ke
     if (id) *id = watch->id;
     if (watch->listing) handle_flush(handle);
     return CONCLAVE_OK;
-}
-
-enum conclave_status conclave_keys_watch(conclave_t *handle,
-                                         const struct conclave_keys_watch_options *options,
-                                         uint64_t *id) {
-    if (!options || !SIZED_FITS(options) || options->flags & ~CONCLAVE_READ_NO_LARGE ||
-        options->reserved != 0)
-        return CONCLAVE_BAD_REQUEST;
-    const struct conclave_key_watch wanted = {.name = options->name,
-                                              .name_length = options->name_length,
-                                              .prefix = options->prefix,
-                                              .present = options->present,
-                                              .from = options->from,
-                                              .on_event = options->on_event,
-                                              .on_end = options->on_end,
-                                              .context = options->context};
-    return key_watch_open(handle, &wanted, !(options->flags & CONCLAVE_READ_NO_LARGE), id);
 }
 
 void key_watch_close(struct key_watch *watch) {

@@ -26,9 +26,9 @@ enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, 
     return handle_start_named(handle, &call, name, NULL, 0, done, context);
 }
 
-enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const char *prefix,
-                                        const char *after, uint32_t max, conclave_done_fn done,
-                                        void *context) {
+enum conclave_status conclave_decisions_start(conclave_t *handle, const char *prefix,
+                                              const char *after, uint32_t max, bool names_only,
+                                              conclave_done_fn done, void *context) {
     size_t prefix_length = strnlen(prefix, CONCLAVE_NAME_MAX + 1);
     size_t after_length = strnlen(after, CONCLAVE_NAME_MAX + 1);
     if (prefix_length > CONCLAVE_NAME_MAX || after_length > CONCLAVE_NAME_MAX) {
@@ -36,7 +36,7 @@ enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const 
     }
     struct engine_call call = {
         .op = WIRE_OP_RANGE,
-        .mode = mode,
+        .mode = WIRE_RANGE_DECISIONS | (names_only ? WIRE_RANGE_NAMES : 0),
         .count = (uint16_t)(max < CONCLAVE_LIST_MAX ? max : 0), // more do not fit anyway
         .name = prefix,
         .name_length = (uint8_t)prefix_length,
@@ -44,13 +44,6 @@ enum conclave_status handle_start_range(conclave_t *handle, uint8_t mode, const 
         .value_length = (uint16_t)after_length,
     };
     return handle_start(handle, &call, done, context);
-}
-
-enum conclave_status conclave_decisions_start(conclave_t *handle, const char *prefix,
-                                              const char *after, uint32_t max, bool names_only,
-                                              conclave_done_fn done, void *context) {
-    uint8_t mode = WIRE_RANGE_DECISIONS | (names_only ? WIRE_RANGE_NAMES : 0);
-    return handle_start_range(handle, mode, prefix, after, max, done, context);
 }
 
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,

@@ -11,7 +11,7 @@ FLATTENED enum conclave_status handle_acquire(conclave_t *handle,
                                               const struct engine_acquire_options *acquire,
                                               conclave_done_fn done, void *context) {
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    if (acquire->acquire_flags.bits & WIRE_ACQUIRE_KEEP) atomic_store(&handle->has_kept, true);
+    if (acquire->keep_ns != 0) atomic_store(&handle->has_kept, true);
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     bool is_timed = acquire->wait_ms != 0 && acquire->wait_ms != WIRE_WAIT_FOREVER;

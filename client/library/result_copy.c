@@ -43,9 +43,6 @@ static struct conclave_holder with_own_texts(struct copier *copier, struct concl
 }
 
 // clang-format off
-ARRAY_COPIER(copy_keys, conclave_key,
-             item.name = copy_text(copier, item.name);
-             item.value = copy_bytes(copier, item.value, item.value_length))
 ARRAY_COPIER(copy_entries, conclave_entry,
              item.name = copy_bytes(copier, item.name, item.name_length);
              item.value = copy_bytes(copier, item.value, item.value_length))
@@ -75,7 +72,6 @@ const struct conclave_result *copy_result(struct copier *copier,
     to.node = COPY(copier, to.node, 1);
     to.health = COPY(copier, to.health, 1);
     to.release = COPY(copier, to.release, 1);
-    to.keys = copy_keys(copier, to.keys, to.listed);
     to.entries = copy_entries(copier, to.entries, to.listed);
     to.results = copy_actions(copier, to.results, to.listed);
     to.places = copy_places(copier, to.places, to.listed);

@@ -14,19 +14,14 @@
 static_assert(ROOM_RECORDS(struct wire_lease) <= CONCLAVE_LIST_MAX,
               "a lease is the smallest record");
 // The bytes of a packet, a zero after each text, and the name of the request.
-static_assert(WIRE_ANSWER_MAX + 2 * CONCLAVE_LIST_MAX + 2 * WIRE_NAME_MAX <= CONCLAVE_ROOM_BYTES,
-              "room for any answer");
+#define ROOM_TEXT_BYTES (WIRE_ANSWER_MAX + 2 * CONCLAVE_LIST_MAX + 2 * WIRE_NAME_MAX)
 
 struct result_room {
     union {
         struct conclave_claim claims[ROOM_RECORDS(struct wire_claim)];
         struct conclave_counter counters[ROOM_RECORDS(struct wire_counter)];
         struct conclave_lease leases[ROOM_RECORDS(struct wire_lease)];
-        struct {
-            struct conclave_key keys[ROOM_RECORDS(struct wire_key)];
-            struct conclave_entry entries[ROOM_RECORDS(struct wire_key)];
-        };
-        struct conclave_txn_result results[ROOM_RECORDS(struct wire_result)];
+        struct conclave_entry entries[ROOM_RECORDS(struct wire_key)];
         struct conclave_trace traces[ROOM_RECORDS(struct wire_trace)];
         struct conclave_place places[ROOM_RECORDS(struct wire_place)];
         struct conclave_holder holder;
@@ -37,7 +32,7 @@ struct result_room {
         };
     };
     uint32_t used;
-    char text[CONCLAVE_ROOM_BYTES];
+    char text[ROOM_TEXT_BYTES];
 };
 
 // Copies a text to the room, and adds a zero.
@@ -255,21 +250,11 @@ const char *conclave_hop_name(enum conclave_hop hop) {
 static void take_keys(struct conclave_result *to, const struct engine_result *from,
                       struct result_room *room) {
     to->entries = room->entries;
-    if (from->op != WIRE_OP_SCAN) to->keys = room->keys;
     struct wire_large large;
     for (uint32_t at = 0; entry_next(from, &at, &room->entries[to->listed], &large); to->listed++) {
         struct conclave_entry *entry = &room->entries[to->listed];
         entry->name = copy_into_room(room, entry->name, entry->name_length);
         if (entry->value) entry->value = copy_into_room(room, entry->value, entry->value_length);
-        room->keys[to->listed] = (struct conclave_key){
-            .name = entry->name,
-            .value = entry->value,
-            .value_length = entry->value_length,
-            .created = entry->created,
-            .modified = entry->modified,
-            .version = entry->version,
-            .lease = entry->lease,
-        };
     }
 }
 
@@ -278,39 +263,16 @@ static void results_take_key(struct conclave_result *to, const struct engine_res
     take_keys(to, from, room);
     if (to->listed != 1) {
         to->status = CONCLAVE_BAD_REQUEST;
-        to->keys = NULL;
         to->entries = NULL;
         return;
     }
-    to->revision = room->keys->modified;
-    to->version = room->keys->version;
+    to->revision = room->entries->modified;
+    to->version = room->entries->version;
     if (from->mode != WIRE_SPACE_DECISION) return;
-    to->value = room->keys->value;
-    to->value_length = room->keys->value_length;
-    to->keys = NULL;
+    to->value = room->entries->value;
+    to->value_length = room->entries->value_length;
     to->entries = NULL;
     to->listed = 0;
-}
-
-static void take_results(struct conclave_result *to, const struct engine_result *from,
-                         struct result_room *room) {
-    uint32_t at = 0;
-    to->results = room->results;
-    while (at + sizeof(struct wire_result) <= from->value_length) {
-        struct wire_result result;
-        memcpy(&result, (const uint8_t *)from->value + at, sizeof result);
-        at += (uint32_t)sizeof result;
-        if (at + result.value_length > from->value_length) break;
-        room->results[to->listed++] = (struct conclave_txn_result){
-            .status = (enum conclave_status)result.status,
-            .revision = result.revision,
-            .version = result.number,
-            .sum = (int64_t)result.number,
-            .value = copy_into_room(room, (const uint8_t *)from->value + at, result.value_length),
-            .value_length = result.value_length,
-        };
-        at += PADDED(result.value_length);
-    }
 }
 
 static void take_value(struct conclave_result *to, const struct engine_result *from,
@@ -417,9 +379,6 @@ static void take_number(struct conclave_result *to, enum wire_tells tells, uint6
     case TELL_OURS:
         to->ours = number == 1;
         break;
-    case TELL_SUCCEEDED:
-        to->succeeded = number == 1;
-        break;
     case TELL_RENEWED:
         to->renewed[0] = number;
         break;
@@ -435,10 +394,10 @@ static void results_take_answer(struct conclave_result *to, const struct engine_
                                 struct result_room *room) {
     static void (*const take[])(struct conclave_result *, const struct engine_result *,
                                 struct result_room *) = {
-        [TELL_VALUE] = take_value,     [TELL_NAME] = take_name,     [TELL_KEY] = results_take_key,
-        [TELL_KEYS] = take_keys,       [TELL_CLAIMS] = take_claims, [TELL_LEASES] = take_leases,
-        [TELL_RESULTS] = take_results, [TELL_STATUS] = take_status, [TELL_COUNTERS] = take_counters,
-        [TELL_TRACES] = take_traces,   [TELL_PLACES] = take_places, [TELL_NOTE] = take_holder,
+        [TELL_VALUE] = take_value,   [TELL_NAME] = take_name,         [TELL_KEY] = results_take_key,
+        [TELL_KEYS] = take_keys,     [TELL_CLAIMS] = take_claims,     [TELL_LEASES] = take_leases,
+        [TELL_STATUS] = take_status, [TELL_COUNTERS] = take_counters, [TELL_TRACES] = take_traces,
+        [TELL_PLACES] = take_places, [TELL_NOTE] = take_holder,
     };
     const struct wire_operation *operation = wire_operation(from->op);
     if (operation->must & WIRE_FIELD_LEASE) to->lease = from->lease;
@@ -452,16 +411,13 @@ static void results_take_answer(struct conclave_result *to, const struct engine_
 
 // Some errors have details beside their status.
 static void take_refusal(struct conclave_result *to, const struct engine_result *from) {
-    if (from->op == WIRE_OP_TXN || from->op == WIRE_OP_ACQUIRE_ALL || from->op == WIRE_OP_COMMIT ||
-        from->op == WIRE_OP_RELEASE)
-        to->count = from->blocking;
+    if (from->op == WIRE_OP_ACQUIRE_ALL || from->op == WIRE_OP_RELEASE) to->count = from->blocking;
     switch (from->status) {
     case WIRE_WOULD_BLOCK:
     case WIRE_STALE_TOKEN:
         to->token = from->token;
         break;
     case WIRE_CONFLICT:
-        if (from->op == WIRE_OP_TXN || from->op == WIRE_OP_COMMIT) break;
         to->revision = from->revision;
         to->version = from->version;
         break;

@@ -8,8 +8,13 @@
 //
 // Each operation has the results and statuses of its _start function, and the handle keeps track of its
 // locks in the same way. Leases that the handle renews, grants, watches, and the calls of admin.h
-// and access.h have only their own functions. PUT, GET, DELETE, RANGE and TXN are the small forms
-// of compat.h: for keys of any size, use keys.h.
+// and access.h have only their own functions. PUT, GET, DELETE and RANGE know only values of up to
+// CONCLAVE_VALUE_MAX bytes, and keys come in result.entries. For any size, use keys.h.
+//
+// LOCK_ACQUIRE and CAMPAIGN return only a token: result.token. RELEASE ends it. If the handle holds
+// the name in this way under the same lease, they return the same token without asking the cluster,
+// and you need one more release. While it acquires the name, they return CONCLAVE_BUSY. Their
+// other statuses are those of conclave_grant_acquire().
 #ifndef CONCLAVE_CALL_H
 #define CONCLAVE_CALL_H
 
@@ -35,7 +40,6 @@ enum conclave_operation {
     CONCLAVE_OP_PUT = 13, // name [mode (enum conclave_put), value, version, lease]
     CONCLAVE_OP_DELETE = 14, // name [version]
     CONCLAVE_OP_ADD = 15, // name [addend]
-    CONCLAVE_OP_TXN = 16, // txn
     CONCLAVE_OP_LEASE_KEEPALIVE_MANY = 17, // value (an array of leases)
     CONCLAVE_OP_FORGET = 19, // name [revision]
     CONCLAVE_OP_RAISE = 20, // name [least]
@@ -74,8 +78,6 @@ enum conclave_lock_mode {
 // bytes. The results have such names in `entries` (conclave/keys.h); other fields are C strings.
 #define CONCLAVE_ANY_BYTES 0x8000u
 
-struct conclave_txn; // conclave/compat.h
-
 // Start with zeros, and set only the fields of the operation. The fields of a union share one place.
 struct conclave_request {
     size_t size;        // see docs/reference/c.md
@@ -86,7 +88,7 @@ struct conclave_request {
     size_t name_length;
     const void *value;
     size_t value_length;
-    const struct conclave_txn *txn;
+    const void *reserved;
     uint32_t count;    // at most 65535: the permits of a semaphore, or the most keys to list
     uint32_t endpoint; // the node to ask, in the order of conclave_options
     uint64_t lease;

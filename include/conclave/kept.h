@@ -17,9 +17,8 @@ extern "C" {
 #endif
 
 // Stops keeping a lock: it goes back as soon as it is unused, and the next acquire gets a new
-// token. Call it before the release if a write to another resource may still be on its way. The
-// on_wanted of compat.h does not run any more. Never waits. CONCLAVE_OK, or _NOT_FOUND if the
-// handle does not have the lock.
+// token. Call it before the release if a write to another resource may still be on its way. Never
+// waits. CONCLAVE_OK, or _NOT_FOUND if the handle does not have the lock.
 enum conclave_status conclave_lock_give_back(conclave_t *handle, const char *name, uint64_t lease);
 
 // The token that a shared acquire would get without a packet, or 0. The call counts as an acquire

@@ -19,10 +19,10 @@
 // A value of more than CONCLAVE_VALUE_MAX bytes is *large*. Besides the statuses named below, all
 // calls can end with CONCLAVE_TIMEOUT, _DENIED, _OTHER_GROUP and _SYSTEM (no memory), and changes
 // with _UNKNOWN. docs/reference/keys.md has the rules and limits.
-#include "../conclave.h" // before the guard, because compat.h needs this header
-
 #ifndef CONCLAVE_KEYS_H
 #define CONCLAVE_KEYS_H
+
+#include "../conclave.h"
 
 #ifdef __cplusplus
 extern "C" {

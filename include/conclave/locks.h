@@ -10,9 +10,8 @@ extern "C" {
 #endif
 
 // Releases the grant with this token, of any kind, and no other grant. If this handle has it as a
-// struct conclave_grant, that is lost with CONCLAVE_FORCED. For the acquires of compat.h it ends
-// one acquire, and only the last release reaches the cluster. All acquires of a kept lock share one
-// token, so release each acquire only once: a second release would end that of another thread.
+// struct conclave_grant, that is lost with CONCLAVE_FORCED. For the acquires of call.h it ends one
+// acquire, and only the last release reaches the cluster.
 //
 // CONCLAVE_OK, _NOT_HOLDER, _UNKNOWN (the library keeps retrying the release), _MISMATCH: several
 // shared holders were granted at the same moment and have the same token, so the handle does not

@@ -8,7 +8,6 @@ from .tree import Skipped
 FILE_LINES, FUNCTION_LINES, COLUMNS = 1000, 70, 100
 COLUMNS_SINCE = "1d3f1e13cb68"  # release 0.6.0; its files may keep their longer comments
 PURE_HEADERS = "assert|limits|stdbool|stddef|stdint|string|xxhash"
-COMPAT_HEADER = "include/conclave/compat.h"
 LEVELS_HEADER = "protocol/wire/feature_levels.h"
 PRINTS = (
     r"\b(?:stderr|stdout|STD(?:ERR|OUT)_FILENO)\b|\b(?:v?d?printf|puts|putchar|perror|v?syslog|g_print\w*)\("
@@ -41,15 +40,6 @@ def libraries(tree):
 
 def printing(tree):
     return lines_with(tree, tree.files("c", check="printing"), PRINTS, "call log_line() of base/logging.h")
-
-
-def replaced_calls(tree):
-    """The Python client names a function in a string, without the prefix."""
-    declarations = re.sub(r"//.*", "", tree.text(COMPAT_HEADER))
-    names = "|".join(re.findall(r"\bconclave_(\w+)\(", declarations))
-    pattern = rf'(?<!enum )\bconclave_(?:{names})(?:_v\d)?\b|\b_(?:start|function)\(\s*"(?:{names})(?:_v\d)?"'
-    paths = tree.files("c", "other", "python", check="replaced-calls")
-    return lines_with(tree, paths, pattern, f"call its successor, which {COMPAT_HEADER} names")
 
 
 def old_features(tree):

@@ -46,18 +46,6 @@ class Sources(CheckoutTest):
         self.refuses(sources.printing, "gateway/new/a.c", 'g_printerr("a");', "")
         self.accepts(sources.printing, "cli/a.c", 'puts("a");')
 
-    def test_replaced_calls(self):
-        self.write(sources.COMPAT_HEADER, (ROOT / sources.COMPAT_HEADER).read_text())
-        for path, bad, good in (
-            ("cli/a.c", "conclave_lock_acquire(c);", "conclave_grant_acquire(c); // not conclave_lock_acquire()"),
-            ("client/library/a.c", "WAIT_FOR(&w, conclave_put_start, c);", "enum conclave_put how;"),
-            ("examples/a.cpp", "auto *add = conclave_txn_add;", "auto *add = conclave_add;"),
-            ("tests/new/a.c", "conclave_lease_grant(c);", "conclave_lease_grant_with(c);"),
-            ("bindings/python/a.py", '_start("put_start_v1")', '_start("key_put_start_v1")'),
-        ):
-            self.refuses(sources.replaced_calls, path, bad, good)
-        self.accepts(sources.replaced_calls, "client/compat/a.c", "conclave_put(c);")
-
     def test_old_features(self):
         self.write(sources.LEVELS_HEADER, (ROOT / sources.LEVELS_HEADER).read_text())
         for path, bad, good in (

@@ -14,7 +14,7 @@ void kept_draw_flags(struct task *task, struct engine_acquire_options *want,
                      struct engine_user *user) {
     static const uint64_t keeps_ns[] = {0, 30 * SIM_MS, 500 * SIM_MS, UINT64_MAX, UINT64_MAX};
     uint64_t keep_ns = keeps_ns[sim_draw(task->client->sim, 5)];
-    want->acquire_flags = engine_acquire_flags_for(keep_ns, NULL, NULL);
+    want->keep_ns = keep_ns;
     user->on_wanted = ignore_wanted;
 }
 

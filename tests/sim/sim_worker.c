@@ -361,7 +361,7 @@ static void acquire(struct worker *worker) {
         .name_length = (uint32_t)strlen(name_of(worker)),
         .lease = worker->lease_id,
         .wait_ms = waits_ms[sim_draw(sim, WAITS)],
-        .acquire_flags = engine_acquire_flags_for(keep_ns, NULL, NULL),
+        .keep_ns = keep_ns,
         .user = worker->bare ? NULL : &user};
     struct engine_result reused = {0};
     trace(worker, "asks in mode", worker->mode);

@@ -199,7 +199,7 @@ pub struct conclave_result {
     pub next: u64,
     pub claims: *const conclave_claim,
     pub leases: *const conclave_lease,
-    pub keys: *const conclave_key,
+    pub reserved: *const c_void,
     pub results: *const conclave_txn_result,
     pub counters: *const conclave_counter,
     pub node: *const conclave_node,
@@ -395,7 +395,6 @@ unsafe extern "C" {
 #[repr(C)] pub struct conclave_handles([u8; 0]);
 #[repr(C)] pub struct conclave_health([u8; 0]);
 #[repr(C)] pub struct conclave_holder([u8; 0]);
-#[repr(C)] pub struct conclave_key([u8; 0]);
 #[repr(C)] pub struct conclave_lease([u8; 0]);
 #[repr(C)] pub struct conclave_node([u8; 0]);
 #[repr(C)] pub struct conclave_options([u8; 0]);
@@ -454,7 +453,7 @@ const _: () = {
     assert!(offset_of!(conclave_result, next) == 136);
     assert!(offset_of!(conclave_result, claims) == 144);
     assert!(offset_of!(conclave_result, leases) == 152);
-    assert!(offset_of!(conclave_result, keys) == 160);
+    assert!(offset_of!(conclave_result, reserved) == 160);
     assert!(offset_of!(conclave_result, results) == 168);
     assert!(offset_of!(conclave_result, counters) == 176);
     assert!(offset_of!(conclave_result, node) == 184);

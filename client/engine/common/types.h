@@ -40,20 +40,6 @@ typedef void (*engine_notice_fn)(void *context, enum engine_notice notice, uint6
 typedef void (*engine_taken_fn)(void *context, uint8_t space, const char *name,
                                 uint32_t name_length, uint64_t token, uint16_t reason);
 
-struct engine_acquire_flags { // of a lock's holder. Zeros: none
-    uint8_t bits;             // enum wire_acquire_flag
-    uint64_t keep_ns;         // how long the lock is kept after its release. UINT64_MAX: for ever
-    conclave_wanted_fn on_wanted;
-    void *context;
-};
-static inline struct engine_acquire_flags
-engine_acquire_flags_for(uint64_t keep_ns, conclave_wanted_fn on_wanted, void *context) {
-    uint8_t bits = keep_ns     ? WIRE_ACQUIRE_LISTEN | WIRE_ACQUIRE_KEEP
-                   : on_wanted ? WIRE_ACQUIRE_LISTEN
-                               : 0;
-    return (struct engine_acquire_flags){bits, keep_ns, on_wanted, context};
-}
-
 // The callbacks of a *hold*: one acquire until its release, with an id of its own. Programs know a
 // hold as a struct conclave_grant. In the engine, a *grant* is what the cluster gave, and several
 // holds can share it.
@@ -100,9 +86,6 @@ struct engine_options {
     // Calls the `lost` callback of a lease. NULL: the engine calls `lost` directly.
     void (*tell_lost)(void *context, conclave_lost_fn lost, void *lost_context, uint64_t lease,
                       uint16_t reason);
-    // The same for `on_wanted`.
-    void (*tell_wanted)(void *context, struct engine_acquire_flags acquire_flags, const char *name,
-                        uint64_t token);
     // Reports that a hold is lost for this reason, or with WIRE_WANTED that it is wanted. Required
     // if the caller uses holds.
     void (*tell_user)(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
@@ -111,7 +94,7 @@ struct engine_options {
     // opened, not adopted. Lease 0: the slot, which is below `leases`, is empty now.
     void (*note_lease)(void *context, uint32_t slot, uint64_t lease, uint64_t deadline_ns);
     struct engine_watchdog (*read_watchdog)(void *context); // may be NULL
-    void *context;                                          // for these eight functions
+    void *context;                                          // for these seven functions
     // As malloc() and free(). Only tasks need them, and only for what does not fit into a request.
     void *(*allocate)(size_t bytes);
     void (*release)(void *memory);
@@ -190,11 +173,6 @@ struct engine_get_options {
     const void *name;
     size_t name_length;
     uint32_t flags; // CONCLAVE_READ_*
-    // As conclave_read() needs it: a large value is read into `buffer`, or is NULL if it does not
-    // fit. Each request has a timeout of its own.
-    bool has_caller_buffer;
-    char *buffer;
-    size_t buffer_bytes;
 };
 
 struct engine_transaction {
@@ -211,7 +189,7 @@ struct engine_transaction {
 
 // ---------------------------------------------------------------- locks and elections
 
-// conclave.h describes waiting, re-entry and cancelling.
+// conclave.h describes waiting, and conclave/call.h re-entry.
 struct engine_acquire_options {
     uint8_t space;         // WIRE_SPACE_LOCK, WIRE_SPACE_ELECTION
     uint8_t mode;          // enum wire_mode; in an election enum wire_policy
@@ -222,11 +200,11 @@ struct engine_acquire_options {
     const char *name;
     const void *value;
     uint64_t lease;
-    uint64_t wait_ms;                          // as `amount` of WIRE_OP_LOCK_ACQUIRE
-    struct engine_acquire_flags acquire_flags; // only for a lock
-    // Not NULL: the result has a hold. That needs a lease that the engine renews. `acquire_flags`
-    // has no callback then.
+    uint64_t wait_ms; // as `amount` of WIRE_OP_LOCK_ACQUIRE
+    // Not NULL: the result has a hold. That needs a lease that the engine renews.
     const struct engine_user *user;
+    uint64_t
+        keep_ns; // of a hold's lock: how long it is kept after its release. UINT64_MAX: for ever
 };
 
 struct engine_release_options {
@@ -252,10 +230,9 @@ struct grant_reference { // stays valid when the grant is dropped. Zeros: none
     uint32_t generation;
 };
 
-struct engine_convert_options { // from shared to exclusive, or back. name_length must be valid
-    struct engine_release_options grant; // of a lock, with its lease
-    uint64_t hold;                       // instead of `grant`
-    uint8_t mode;                        // WIRE_MODE_EXCLUSIVE or _SHARED
+struct engine_convert_options { // from shared to exclusive, or back
+    uint64_t hold;
+    uint8_t mode; // WIRE_MODE_EXCLUSIVE or _SHARED
     uint64_t wait_ms;
 };
 

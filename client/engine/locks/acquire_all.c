@@ -79,7 +79,7 @@ uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_
             .op = WIRE_OP_ACQUIRE_ALL, .status = WIRE_LEASE_EXPIRED, .lease = lease};
         return request_finish_later(locks->requests, &lost, done, context);
     }
-    uint16_t status = user ? lease_status(locks, lease) : WIRE_OK;
+    uint16_t status = lease_status(locks, lease);
     if (status == WIRE_OK) status = clear_names(locks, list, length, lease);
     if (status != WIRE_OK) return status;
     struct engine_claim *claim = claim_new(locks, NULL, count, lease, user);

@@ -8,7 +8,7 @@
 //                    |  |         |
 //                    |  +--event--+--> granted, or the wait is over
 //                    |
-//                    +--cancelled by the caller--> CANCELLING --> over; or granted before that
+//                    +--a conversion is given up--> CANCELLING --> over; or granted before that
 //
 // The cluster sends an event when it grants a queued claim, or ends the wait. Events go only to the
 // address that asked last, and may be lost unless the engine has subscribed. So it also polls: soon
@@ -113,8 +113,7 @@ void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
 static bool may_remain(const struct engine_claim *claim, const struct engine_result *answer) {
     uint16_t status = answer->status;
     // It speaks of only one lock. That may have been granted and taken away, and the others not.
-    bool is_partial = answer->op == WIRE_OP_CLAIM || answer->op == WIRE_OP_CANCEL ||
-                      (status == WIRE_FORCED && answer->token != 0);
+    bool is_partial = answer->op == WIRE_OP_CLAIM || (status == WIRE_FORCED && answer->token != 0);
     if (claim->lock_count != 0 && is_partial) return true;
     bool not_executed =
         status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED || status == WIRE_FULL;
@@ -237,7 +236,6 @@ static void on_cancelled(void *context, const struct engine_result *result) {
     if (result->status == WIRE_OK && result->token != 0) {
         claim_granted(locks, claim, result);
     } else if (result->status == WIRE_OK) {
-        if (may_remain(claim, result)) orphan_create(locks, claim, result);
         claim_fail(locks, claim, WIRE_CANCELLED);
     } else if (result->status == ENGINE_TIMEOUT) { // it may still be in the queue
         time_out_queued_claim(locks, claim);
@@ -453,12 +451,19 @@ void claim_request_late(struct engine_locks *locks, struct engine_claim *claim) 
 // Does a new acquire queue behind the lease's grant and its other claim? Both may be NULL.
 static bool takes_turns(const struct engine_acquire_options *options,
                         const struct engine_grant *grant, const struct engine_claim *other) {
-    bool excludes = options->acquire_flags.bits != 0 || options->user;
-    if (other)
-        return other->lock_count == 0 &&
-               (excludes || other->acquire_flags.bits != 0 || other->hold || other->was_local);
-    return grant &&
-           (excludes || grant->acquire_flags.bits != 0 || grant->holds.first || grant->depth == 0);
+    if (other) return other->lock_count == 0 && (options->user || other->hold || other->was_local);
+    return grant && (options->user || grant->acquire_flags.bits != 0 || grant->holds.first ||
+                     grant->depth == 0);
+}
+
+// A shared hold listens so that later readers don't join it while a writer waits.
+static struct engine_acquire_flags acquire_flags_of(const struct engine_acquire_options *options) {
+    if (!options->user || options->space != WIRE_SPACE_LOCK) return (struct engine_acquire_flags){};
+    if (options->keep_ns != 0)
+        return (struct engine_acquire_flags){WIRE_ACQUIRE_LISTEN | WIRE_ACQUIRE_KEEP,
+                                             options->keep_ns};
+    bool listens = options->user->on_wanted || options->mode == WIRE_MODE_SHARED;
+    return (struct engine_acquire_flags){listens ? WIRE_ACQUIRE_LISTEN : 0};
 }
 
 uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
@@ -472,8 +477,7 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
     }
     const struct name_view name = name_view(options->space, options->name, options->name_length);
 
-    if (!kept && (options->acquire_flags.bits != 0 || options->user))
-        return lease_status(locks, options->lease);
+    if (!kept && options->user) return lease_status(locks, options->lease);
     struct engine_grant *grant = grant_find_view(locks, name, options->lease);
     if (grant && grant->depth == 0 && options->space == WIRE_SPACE_ELECTION) { // it is going back
         if (!keep_evict(locks, grant)) return ENGINE_LIMIT;
@@ -489,40 +493,13 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
     if (!claim) return ENGINE_LIMIT;
     claim->mode = options->mode;
     claim->permits = options->permits;
-    claim->acquire_flags = options->acquire_flags;
-    // A shared hold listens so that later readers don't join it while a writer waits.
-    if (options->user && options->space == WIRE_SPACE_LOCK &&
-        (options->user->on_wanted || options->mode == WIRE_MODE_SHARED))
-        claim->acquire_flags.bits |= WIRE_ACQUIRE_LISTEN;
+    claim->acquire_flags = acquire_flags_of(options);
     claim_set_caller(locks, claim, options->wait_ms, done, context);
     if (local)
         local_begin(locks, claim);
     else
         request_claim(locks, claim, options, 0);
     return WIRE_OK;
-}
-
-static uint16_t cancel_soon(struct engine_locks *locks, struct engine_claim *claim) {
-    if (!claim) return WIRE_NOT_FOUND;
-    claim->cancelled = true;
-    claim->begins_again = false;
-    claim_wake_at(claim, locks->requests->now_ns);
-    return WIRE_OK;
-}
-
-uint16_t claim_cancel_with(struct engine_locks *locks, const void *context) {
-    for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
-        struct engine_claim *claim = &locks->claims[i];
-        if (claim->state != CLAIM_FREE && claim->context == context)
-            return cancel_soon(locks, claim);
-    }
-    return WIRE_NOT_FOUND;
-}
-
-uint16_t claim_cancel(struct engine_locks *locks, uint8_t space, const char *name,
-                      uint32_t name_length, uint64_t lease) {
-    if (name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
-    return cancel_soon(locks, claim_for_view(locks, name_view(space, name, name_length), lease));
 }
 
 static bool claim_is_queued(const struct engine_claim *claim) {
@@ -548,7 +525,9 @@ static void leave_conversion(struct engine_locks *locks, struct engine_claim *cl
     claim->done = NULL;
     claim->context = NULL;
     claim->has_no_caller = true;
-    (void)cancel_soon(locks, claim);
+    claim->cancelled = true;
+    claim->begins_again = false;
+    claim_wake_at(claim, locks->requests->now_ns);
     if (done)
         done(context, &(struct engine_result){.op = claim_op(claim), .status = WIRE_CANCELLED});
 }
@@ -557,7 +536,7 @@ bool claim_give_up(struct engine_locks *locks, const void *context) {
     for (uint32_t i = 0; i < locks->requests->options.operations; i++) {
         struct engine_claim *claim = &locks->claims[i];
         if (claim->state == CLAIM_FREE || claim->context != context) continue;
-        if (claim->converts && claim->hold && claim->state != CLAIM_LOCAL)
+        if (claim->converts && claim->state != CLAIM_LOCAL)
             leave_conversion(locks, claim);
         else
             claim_cut_short(locks, claim);

@@ -62,17 +62,6 @@ static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *gran
     return WIRE_OK;
 }
 
-static uint16_t find_by_token(const struct engine_locks *locks,
-                              const struct engine_release_options *options,
-                              struct engine_grant **found) {
-    uint16_t status = lease_status(locks, options->lease);
-    if (status != WIRE_OK) return status;
-    const struct engine_grant *grant = *found = grant_find_released(locks, options);
-    if (!grant || grant->depth == 0) return WIRE_NOT_HOLDER;
-    bool reentered = grant->depth > 1 && grant->acquire_flags.bits == 0;
-    return reentered || grant_has_only_holds(grant) ? WIRE_MISMATCH : WIRE_OK;
-}
-
 static uint16_t find_by_hold(const struct engine_locks *locks, uint64_t id,
                              struct engine_grant **found) {
     if (!hold_is_held(locks, locks->requests->now_ns, id)) return WIRE_NOT_HOLDER;
@@ -84,8 +73,7 @@ static uint16_t find_by_hold(const struct engine_locks *locks, uint64_t id,
 uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
                        engine_done_fn done, void *context) {
     struct engine_grant *grant = NULL;
-    uint16_t status = options->hold ? find_by_hold(locks, options->hold, &grant)
-                                    : find_by_token(locks, &options->grant, &grant);
+    uint16_t status = find_by_hold(locks, options->hold, &grant);
     if (status != WIRE_OK) return status;
     if (grant->mode == WIRE_MODE_PERMIT) return WIRE_MISMATCH;
     if (options->mode == WIRE_MODE_SHARED)
@@ -108,7 +96,6 @@ void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
     grant->upgrade = NULL;
     if (claim->orphaned) {
         hold_lose_all(grant, WIRE_UNKNOWN);
-        grant->acquire_flags.on_wanted = NULL;
         keep_give_back(locks, grant);
         keep_end_hold(locks, grant);
     } else if (claim->ends_hold) {

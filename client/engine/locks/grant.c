@@ -1,5 +1,5 @@
-// Locks, permits and leaderships that the caller holds. The engine needs them for re-entry and for
-// engine_held_token(). It lists only grants under leases that it renews, because only of these it
+// Locks, permits and leaderships that the caller holds. The engine needs them for holds and for
+// re-entry. It lists only grants under leases that it renews, because only of these it
 // knows how long they live. The cluster has the final say: a protected resource decides by token.
 //
 // The cluster can take away a grant whose lease is alive: an operator releases it by force, another
@@ -234,7 +234,6 @@ void grant_inherit_lease(struct engine_locks *locks, uint64_t lease) {
 void grant_leave_lease(struct engine_locks *locks, uint64_t lease) {
     CLIST_EACH(engine_grant, grant, grant_lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
-        grant->acquire_flags.on_wanted = NULL;
         if (grant_users(grant) > 0)
             grant_drop(locks, grant);
         else
@@ -289,6 +288,8 @@ static bool is_released_by(const struct engine_grant *grant,
            (options->lease == 0 || grant->lease == options->lease) && name_is(&grant->name, name);
 }
 
+// Finds the grant that a release means: one with its token, and preferably in use. NULL: there is
+// none, or several grants in use have the token.
 static inline struct engine_grant *find_released(const struct engine_locks *locks,
                                                  const struct engine_release_options *options,
                                                  struct name_view name) {
@@ -301,12 +302,7 @@ static inline struct engine_grant *find_released(const struct engine_locks *lock
     return found;
 }
 
-struct engine_grant *grant_find_released(const struct engine_locks *locks,
-                                         const struct engine_release_options *options) {
-    return find_released(locks, options, released_name(options));
-}
-
-// Does a copy of this process hold it? `grant` is what grant_find_released() has found.
+// Does a copy of this process hold it? `grant` is what find_released() has found.
 static bool grant_is_inherited(const struct engine_locks *locks, const struct engine_grant *grant,
                                const struct engine_release_options *options) {
     if (grant) return lease_is_overdue(locks, grant->lease) && lease_is_copied(locks, grant->lease);
@@ -347,7 +343,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
         struct engine_result refusal = {.op = WIRE_OP_RELEASE, .status = WIRE_NOT_HOLDER};
         return request_finish_later(locks->requests, &refusal, done, context);
     }
-    if (grant && grant_upgrade_needs_token(grant)) return WIRE_BUSY;
+    if (grant && grant->upgrade && grant->depth == 1) return WIRE_BUSY;
     if (grant && outlives_release(locks, grant))
         return release_locally(locks, grant, done, context);
     struct engine_call call = {
@@ -364,16 +360,4 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
     if (grant->holds.first) hold_lose_all(grant, WIRE_FORCED);
     grant_drop(locks, grant);
     return WIRE_OK;
-}
-
-uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,
-                          const char *name, uint32_t name_length) {
-    uint64_t token = 0;
-    const struct name_view view = name_view(space, name, name_length);
-    CLIST_EACH(engine_grant, grant, grant_bucket(locks, view.hash), by_name) {
-        if (grant->depth == 0 || grant->token <= token) continue;
-        if (!name_is(&grant->name, view)) continue;
-        if (lease_remaining_ns(locks, now_ns, grant->lease) > 0) token = grant->token;
-    }
-    return token;
 }

@@ -23,18 +23,13 @@ bool keep_admits(const struct engine_grant *grant, uint8_t mode) {
 }
 
 void keep_begin_hold(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
-                     const struct engine_acquire_flags *acquire_flags) {
+                     uint64_t keep_ns) {
     assert(grant->state == GRANT_OPEN || grant->depth > 0); // or it may be going back
     grant->depth++;
     grant->used_mode = mode;
     grant->told = TOLD_NOTHING;
     list_remove(&grant->unused);
-    if (acquire_flags->bits & WIRE_ACQUIRE_KEEP)
-        grant->acquire_flags.keep_ns = acquire_flags->keep_ns;
-    if (acquire_flags->on_wanted) {
-        grant->acquire_flags.on_wanted = acquire_flags->on_wanted;
-        grant->acquire_flags.context = acquire_flags->context;
-    }
+    if (keep_ns != 0) grant->acquire_flags.keep_ns = keep_ns;
     requests_count(locks->requests, ENGINE_COUNT_KEPT_REUSED);
 }
 
@@ -68,26 +63,13 @@ uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_opti
     struct engine_grant *grant = grant_find_view(
         locks, name_view(options->space, options->name, options->name_length), options->lease);
     if (!grant || !keep_admits(grant, options->mode) || !lease_is_alive(locks, grant)) return 0;
-    if (!keep_can_tell(grant, &options->acquire_flags, options->user)) return 0;
+    if (!keep_can_tell(grant, options->user)) return 0;
     if (locks->kept.local_claims > 0 && claim_for(locks, &grant->name, grant->lease)) return 0;
-    if (options->user) {
-        if (!locks->free_holds.first) return 0;
-        *hold = hold_reserve(locks, 1, options->user);
-        hold_attach(hold_find(locks, *hold), grant);
-    }
-    keep_begin_hold(locks, grant, options->mode, &options->acquire_flags);
+    if (!locks->free_holds.first) return 0;
+    *hold = hold_reserve(locks, 1, options->user);
+    hold_attach(hold_find(locks, *hold), grant);
+    keep_begin_hold(locks, grant, options->mode, options->keep_ns);
     return grant->token;
-}
-
-bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
-                  bool *goes_back) {
-    struct engine_grant *grant = grant_find_released(locks, options);
-    if (!grant || !grant_is_kept(grant) || grant_users(grant) == grant->holds.count ||
-        grant_upgrade_needs_token(grant) || !lease_is_alive(locks, grant))
-        return false;
-    keep_end_hold(locks, grant);
-    *goes_back = grant->state == GRANT_CLOSED;
-    return true;
 }
 
 // ---------------------------------------------------------------- giving back
@@ -103,16 +85,12 @@ uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t n
     struct engine_grant *grant =
         grant_find_view(locks, name_view(WIRE_SPACE_LOCK, name, name_length), lease);
     if (!grant) return WIRE_NOT_FOUND;
-    grant->acquire_flags.on_wanted = NULL;
     keep_give_back(locks, grant);
     return WIRE_OK;
 }
 
 void keep_nothing(struct engine_locks *locks) {
-    EACH(engine_grant, grant, &locks->kept.unused, unused) {
-        grant->acquire_flags.on_wanted = NULL;
-        keep_give_back(locks, grant);
-    }
+    EACH(engine_grant, grant, &locks->kept.unused, unused) keep_give_back(locks, grant);
 }
 
 // Also what the caller has released in other ways, or has never got. Nobody else would end it.
@@ -219,7 +197,6 @@ OUT_OF_LINE bool keep_make_room(struct engine_locks *locks, uint32_t count) {
 
 OUT_OF_LINE void keep_forget(struct engine_locks *locks, struct engine_grant *grant) {
     list_remove(&grant->unused);
-    locks->kept.listening -= grant->acquire_flags.bits != 0 && grant->state != GRANT_INHERITED;
     list_remove(&grant->by_token);
     list_remove(&grant->recalled);
     timer_stop(&locks->kept.timers, &grant->timer);

@@ -1,5 +1,5 @@
-// The queue inside the engine. A lease has only one claim on a name at the cluster, so holds, and
-// acquires with flags, queue here. Their order is that of locks.claims_by_name. Only the first one
+// The queue inside the engine. A lease has only one claim on a name at the cluster, so holds
+// queue here. Their order is that of locks.claims_by_name. Only the first one
 // acts: it uses the grant that the engine has, or goes to the cluster if there is none.
 #include "private.h"
 
@@ -22,12 +22,12 @@ OUT_OF_LINE void local_wake_first(struct engine_locks *locks, const struct engin
 static bool can_be_told(const struct engine_claim *claim, const struct engine_grant *grant) {
     const struct engine_user *user =
         claim->hold ? &hold_find(claim->locks, claim->hold)->user : NULL;
-    return keep_can_tell(grant, &claim->acquire_flags, user);
+    return keep_can_tell(grant, user);
 }
 
 static void join(struct engine_locks *locks, struct engine_claim *claim,
                  struct engine_grant *grant) {
-    keep_begin_hold(locks, grant, claim->mode, &claim->acquire_flags);
+    keep_begin_hold(locks, grant, claim->mode, claim->acquire_flags.keep_ns);
     if (claim->hold) hold_attach(hold_find(locks, claim->hold), grant);
     claim_finish(locks, claim, &(struct engine_result){.token = grant->token});
 }
@@ -49,7 +49,7 @@ static bool take_turn(struct engine_locks *locks, struct engine_claim *claim,
 
 static bool is_waiting_reader(const struct engine_claim *claim) {
     return claim && claim->state == CLAIM_LOCAL && claim->mode == WIRE_MODE_SHARED &&
-           !claim->cancelled && !claim->lease_closing;
+           !claim->lease_closing;
 }
 
 // With leases of their own, these readers would have been granted together. The next message may
@@ -80,7 +80,7 @@ void local_tick(struct engine_locks *locks, struct engine_claim *claim) {
     struct engine_grant *grant = grant_find(locks, &claim->name, claim->lease);
     const struct engine_claim *first = claim_for(locks, &claim->name, claim->lease);
     bool renewed = lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
-    if (claim->lease_closing || ((claim->acquire_flags.bits != 0 || claim->hold) && !renewed)) {
+    if (claim->lease_closing || (claim->hold && !renewed)) {
         claim_fail(locks, claim, WIRE_LEASE_EXPIRED);
         return;
     }

@@ -62,15 +62,10 @@ uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_opt
 uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_t length,
                            uint64_t lease, uint64_t wait_ms, const struct engine_user *user,
                            engine_done_fn done, void *context);
-uint16_t claim_cancel(struct engine_locks *locks, uint8_t space, const char *name,
-                      uint32_t name_length, uint64_t lease);
-uint16_t claim_cancel_with(struct engine_locks *locks, const void *context);
 bool claim_give_up(struct engine_locks *locks, const void *context);
 
 uint16_t grant_release(struct engine_locks *locks, const struct engine_release_options *options,
                        engine_done_fn done, void *context);
-uint64_t grant_held_token(const struct engine_locks *locks, uint64_t now_ns, uint8_t space,
-                          const char *name, uint32_t name_length);
 uint32_t grant_count_of_lease(const struct engine_locks *locks, uint64_t lease);
 uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
                        engine_done_fn done, void *context);
@@ -84,20 +79,12 @@ bool hold_describe(const struct engine_locks *locks, uint64_t id, uint32_t index
                    struct engine_release_options *grant);
 uint16_t hold_release(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);
 bool hold_release_kept(struct engine_locks *locks, uint64_t id, bool *goes_back);
-bool keep_release(struct engine_locks *locks, const struct engine_release_options *options,
-                  bool *goes_back);
 // Before a write that `token` fences. Returns how the caller holds the lock.
 enum engine_standing fence_begin(struct engine_locks *locks, const char *name, uint32_t length,
                                  uint64_t token, struct grant_reference *fence);
 void fence_end(struct engine_locks *locks, struct grant_reference fence, uint16_t status);
 static inline uint32_t holds_max(const struct engine_options *options) {
     return options->locks + options->operations;
-}
-// Does any write need fence_begin()? Readers can also join a hold that is not kept, after a
-// conversion down.
-static inline bool fence_is_needed(const struct engine_locks *locks) {
-    return locks->kept.listening > 0 ||
-           locks->free_holds.count < holds_max(&locks->requests->options);
 }
 void keep_nothing(struct engine_locks *locks); // gives back all locks that are only kept
 uint32_t keep_returns_left(const struct engine_locks *locks); // see engine_give_back_all()

@@ -12,8 +12,8 @@
 // FENCE waits until a delayed copy of the request can't be executed any more (requests/abandoned.c).
 // The request itself is never sent again: it could take a lock, or replace a leader, that nobody
 // wants any more. TRY acquires without waiting, which ends a wait and tells the token of a grant.
-// All these requests are known to nodes of every release. Of several locks, some may have been
-// taken away since they were granted. So HOLDERS is repeated for each name until one is found.
+// Of several locks, some may have been taken away since they were granted. So HOLDERS is repeated
+// for each name until one is found.
 //
 // The engine must never end a grant that a caller knows of:
 //   - New acquires of the name under the same lease wait until the orphan is settled.

@@ -134,10 +134,6 @@ void grant_leave_lease(struct engine_locks *locks, uint64_t lease);
 struct engine_request *grant_evict_unused(struct engine_locks *locks, uint64_t lease);
 uint64_t grant_oldest_in_use_ns(const struct engine_locks *locks, uint64_t lease); // or NEVER
 bool grant_any_has_acquire_flags(const struct engine_locks *locks, uint64_t lease);
-// Finds the grant that a release means: one with its token, and preferably in use. NULL: there is
-// none, or several grants in use have the token.
-struct engine_grant *grant_find_released(const struct engine_locks *locks,
-                                         const struct engine_release_options *options);
 
 static inline struct grant_reference grant_refer(struct engine_grant *grant) {
     return (struct grant_reference){grant, grant->generation};
@@ -151,10 +147,6 @@ static inline uint32_t grant_users(const struct engine_grant *grant) {
 }
 static inline bool grant_has_only_holds(const struct engine_grant *grant) {
     return grant->holds.count > 0 && grant_users(grant) == grant->holds.count;
-}
-// Would a release by token end the user that is upgrading the grant?
-static inline bool grant_upgrade_needs_token(const struct engine_grant *grant) {
-    return grant->upgrade && grant->depth == 1 + (grant->upgrade->hold ? 0 : grant->holds.count);
 }
 static inline bool grant_is_kept(const struct engine_grant *grant) {
     return (grant->acquire_flags.bits & WIRE_ACQUIRE_KEEP) != 0;
@@ -172,14 +164,11 @@ static inline struct engine_call grant_call(const struct engine_grant *grant, ui
 // ---- keep.c
 bool keep_admits(const struct engine_grant *grant, uint8_t mode); // may it get another user?
 // False: this user must hear when the lock is wanted, but the cluster would not say so.
-static inline bool keep_can_tell(const struct engine_grant *grant,
-                                 const struct engine_acquire_flags *acquire_flags,
-                                 const struct engine_user *user) {
-    return grant->acquire_flags.bits != 0 ||
-           !(acquire_flags->on_wanted || (user && user->on_wanted));
+static inline bool keep_can_tell(const struct engine_grant *grant, const struct engine_user *user) {
+    return grant->acquire_flags.bits != 0 || !user || !user->on_wanted;
 }
 void keep_begin_hold(struct engine_locks *locks, struct engine_grant *grant, uint8_t mode,
-                     const struct engine_acquire_flags *acquire_flags);
+                     uint64_t keep_ns);
 void keep_end_hold(struct engine_locks *locks, struct engine_grant *grant);
 // Ends one hold without a result. After its last hold, a grant that is not kept goes back.
 void keep_leave(struct engine_locks *locks, struct engine_grant *grant);
@@ -219,7 +208,7 @@ void fence_close(struct engine_locks *locks, struct engine_grant *grant); // a w
 // ---- wanted.c
 // For a new grant with acquire flags.
 void wanted_listen(struct engine_locks *locks, struct engine_grant *grant);
-void wanted_note(struct engine_locks *locks, struct engine_grant *grant); // may call back
+void wanted_note(struct engine_locks *locks, struct engine_grant *grant);
 // Like wanted_note(), for an acquire of this engine. The grant stays kept.
 void wanted_locally(struct engine_locks *locks, struct engine_grant *grant);
 // False: the event is about no grant of this engine.

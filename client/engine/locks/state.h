@@ -25,13 +25,18 @@ enum claim_state {
     CLAIM_ABANDONED, // after fork(): left to the parent. The next tick reports WIRE_UNKNOWN
 };
 
+struct engine_acquire_flags { // of a lock's holder. Zeros: none
+    uint8_t bits;             // enum wire_acquire_flag
+    uint64_t keep_ns;         // as in struct engine_acquire_options
+};
+
 // A *claim* is a lock or leadership that the caller waits for. The claim becomes a grant, or ends.
 struct engine_claim {
     // A new claim begins with zeros up to `lease`.
     uint8_t state;      // enum claim_state
     uint8_t mode;       // enum wire_mode; in an election enum wire_policy
     bool lease_closing; // the claim's lease is being revoked, so a grant that still arrives is void
-    bool cancelled;     // by the caller; the cluster has not confirmed it yet
+    bool cancelled;     // a conversion up that was given up. The cluster has not confirmed its end
     bool poll_is_urgent;     // the rate limit does not delay the next poll
     bool tries_once;         // the caller does not want to wait
     bool was_local;          // began as CLAIM_LOCAL
@@ -196,7 +201,6 @@ struct engine_kept {            // keep.c, wanted.c and local.c
     struct hash_table by_token; // all grants with acquire flags
     struct timers timers;
     uint32_t returning;    // returns that the cluster has not answered yet
-    uint32_t listening;    // grants with acquire flags
     uint32_t local_claims; // claims that have begun as CLAIM_LOCAL
 };
 

@@ -8,20 +8,7 @@
 
 OUT_OF_LINE void wanted_listen(struct engine_locks *locks, struct engine_grant *grant) {
     list_append(hash_bucket(&locks->kept.by_token, grant->token), &grant->by_token);
-    locks->kept.listening++;
     lease_listen(locks, grant->lease);
-}
-
-static void call_back(struct engine_locks *locks, struct engine_grant *grant) {
-    hold_want_all(grant);
-    if (!grant->acquire_flags.on_wanted || grant->returning) return;
-    char name[WIRE_NAME_MAX + 1] = {0};
-    memcpy(name, grant->name.text, grant->name.length);
-    if (locks->requests->options.tell_wanted)
-        locks->requests->options.tell_wanted(locks->requests->options.context, grant->acquire_flags,
-                                             name, grant->token);
-    else
-        grant->acquire_flags.on_wanted(grant->acquire_flags.context, name, grant->token);
 }
 
 void wanted_note(struct engine_locks *locks, struct engine_grant *grant) {
@@ -31,13 +18,13 @@ void wanted_note(struct engine_locks *locks, struct engine_grant *grant) {
     requests_count(locks->requests, ENGINE_COUNT_WANTED);
     if (grant_is_kept(grant)) keep_give_back(locks, grant);
     convert_for_readers(locks, grant);
-    call_back(locks, grant);
+    hold_want_all(grant);
 }
 
 void wanted_locally(struct engine_locks *locks, struct engine_grant *grant) {
     if (grant->told != TOLD_NOTHING) return;
     grant->told = TOLD_LOCALLY;
-    call_back(locks, grant);
+    hold_want_all(grant);
 }
 
 bool wanted_event(struct engine_locks *locks, const struct wire_event *event) {

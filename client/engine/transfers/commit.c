@@ -224,20 +224,17 @@ uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_
     plan.steps = (struct steps){.list = steps, .count = count, .first_upload = 1};
     plan.step = plan.step_parts = 0;
     plan.mode = (uint8_t)mode;
-    uint16_t status = steps_check_order(steps, count);
-    if (status != WIRE_OK) return status;
 
     _Alignas(8) uint8_t part[WIRE_VALUE_MAX];
     struct engine_call call = {.op = WIRE_OP_COMMIT, .mode = plan.mode, .value = part};
     for (uint32_t next = 0;; plan.step_parts++) {
         plan.last_part_first = next;
         call.value_length = steps_fill_part(&plan.steps, &next, part);
-        if (!wire_steps_fit(part, call.value_length)) return WIRE_BAD_REQUEST;
         if (next == count) break;
     }
     if (plan.step_parts > 0 || find_value(&plan)) return start_transfer(transfers, &plan, order);
     struct engine_requests *requests = transfers->requests;
-    if (order.deadline_ns != 0) call.timeout_ns = order.deadline_ns - requests->now_ns;
+    call.timeout_ns = order.deadline_ns - requests->now_ns;
     return request_create(requests, &call, true, order.done, order.context) ? WIRE_OK
                                                                             : ENGINE_LIMIT;
 }

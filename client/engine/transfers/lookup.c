@@ -22,15 +22,12 @@ static uint16_t ask_for_key(struct key_task *task, uint16_t op) {
 
 static void end(struct key_task *task, uint16_t status) {
     struct lookup *lookup = &task->lookup;
-    if (status == ENGINE_TIMEOUT && lookup->repeated && !task->has_caller_buffer)
-        status = WIRE_BUSY;
+    if (status == ENGINE_TIMEOUT && lookup->repeated) status = WIRE_BUSY;
     lookup->done(task, status, status == WIRE_OK ? &lookup->key : NULL);
 }
 
 static void ask_again(struct key_task *task, uint16_t op) {
-    bool late = task->has_caller_buffer && op == WIRE_OP_SCAN &&
-                task->transfers->requests->now_ns >= task->deadline_ns;
-    uint16_t status = late ? WIRE_BUSY : ask_for_key(task, op);
+    uint16_t status = ask_for_key(task, op);
     if (status != WIRE_OK) end(task, status);
 }
 
@@ -57,7 +54,7 @@ static uint16_t fetch(struct key_task *task, struct wire_large large) {
     if (status != WIRE_OK) return status;
     if (large.length > WIRE_LARGE_MAX) return WIRE_BAD_REQUEST;
     task_free_buffer(task);
-    if (!task->has_caller_buffer) task->buffer = task->scratch.options->allocate(large.length + 1u);
+    task->buffer = task->scratch.options->allocate(large.length + 1u);
     if (!task->buffer) return TASK_NO_MEMORY;
     return fetch_start(task->transfers, name->text, name->length, large, task->buffer, order);
 }
@@ -70,8 +67,7 @@ static void take_key(struct key_task *task, struct wire_large large) {
         lookup->key.value = "";
         lookup->key.value_length = 0;
     }
-    bool fetches = !lookup->key.value && !(lookup->flags & CONCLAVE_READ_NO_LARGE) &&
-                   (!task->has_caller_buffer || large.length < task->buffer_bytes);
+    bool fetches = !lookup->key.value && !(lookup->flags & CONCLAVE_READ_NO_LARGE);
     uint16_t status = fetches ? fetch(task, large) : WIRE_OK;
     if (!fetches || status != WIRE_OK) end(task, status);
 }
@@ -125,8 +121,5 @@ uint16_t get_start(struct key_task *task, const struct engine_get_options *optio
     if (options->name_length == 0 || !name_fits(options->name, options->name_length) ||
         options->flags & ~known)
         return WIRE_BAD_REQUEST;
-    task->has_caller_buffer = options->has_caller_buffer;
-    task->buffer = options->buffer;
-    task->buffer_bytes = options->buffer_bytes;
     return lookup_start(task, options->name, options->name_length, options->flags, on_got);
 }

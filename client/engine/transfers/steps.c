@@ -35,7 +35,7 @@ uint16_t step_check(const struct conclave_step *step) {
     return step->value_length > longest ? WIRE_TOO_LARGE : WIRE_OK;
 }
 
-uint16_t steps_check_order(const struct conclave_step *steps, uint32_t count) {
+static uint16_t steps_check_order(const struct conclave_step *steps, uint32_t count) {
     if (count == 0 || count > WIRE_LONG_STEPS_MAX) return WIRE_BAD_REQUEST;
     for (uint32_t i = 0; i < count; i++) {
         uint16_t status = step_check(&steps[i]);

@@ -48,7 +48,7 @@ void scratch_free(struct scratch *scratch) {
 }
 
 void task_free_buffer(struct key_task *task) {
-    if (task->has_caller_buffer || !task->buffer) return;
+    if (!task->buffer) return;
     task->scratch.options->release(task->buffer);
     task->buffer = NULL;
 }
@@ -95,11 +95,10 @@ uint16_t task_order_results(struct key_task *task, engine_done_fn done,
 uint16_t task_prepare_transfer(struct key_task *task, engine_done_fn done,
                                struct transfer_parameters *order) {
     struct engine_requests *requests = task->transfers->requests;
-    *order =
-        (struct transfer_parameters){done, task, task->has_caller_buffer ? 0 : task->deadline_ns};
+    *order = (struct transfer_parameters){done, task, task->deadline_ns};
     uint16_t status = may_go_on(task);
     if (status != WIRE_OK) return status;
-    if (task->has_caller_buffer || requests->now_ns < task->deadline_ns) return WIRE_OK;
+    if (requests->now_ns < task->deadline_ns) return WIRE_OK;
     requests_count(requests, ENGINE_COUNT_TIMEOUTS);
     return ENGINE_TIMEOUT;
 }
@@ -109,7 +108,7 @@ uint16_t task_ask(struct key_task *task, struct engine_call call, engine_done_fn
     struct transfer_parameters order;
     uint16_t status = task_prepare_transfer(task, done, &order);
     if (status != WIRE_OK) return status;
-    if (order.deadline_ns != 0) call.timeout_ns = order.deadline_ns - requests->now_ns;
+    call.timeout_ns = order.deadline_ns - requests->now_ns;
     return request_start(requests, &call, done, task);
 }
 
@@ -124,7 +123,7 @@ void task_take_numbers(struct key_task *task, const struct engine_result *answer
 void task_finish(struct key_task *task, uint16_t status) {
     struct conclave_result result = task->result;
     struct scratch scratch = task->scratch;
-    char *buffer = task->has_caller_buffer ? NULL : task->buffer;
+    char *buffer = task->buffer;
     result.status = (enum conclave_status)status;
     char name[WIRE_NAME_MAX + 1];
     if (result.name) result.name = memcpy(name, result.name, strlen(result.name) + 1);

@@ -90,9 +90,7 @@ struct key_task {
     uint32_t forks;    // engine_transfers.forks when the task began
     bool changes_keys; // then a child process must not continue the task
     bool given_up;
-    bool has_caller_buffer; // see struct engine_get_options
-    char *buffer;           // for the large value of a lookup. Owned, unless has_caller_buffer
-    size_t buffer_bytes;
+    char *buffer; // for the large value of a lookup
     struct scratch scratch;
     uint16_t detail;
     struct conclave_result result;

@@ -272,10 +272,6 @@ static uint32_t execute(struct fake_cluster *fake, uint64_t from,
                         const struct wire_request *request, struct wire_reply *to, void *value) {
     struct machine_reply reply;
     uint32_t bytes = 0;
-    if (fake->is_held_at_level_0 && machine_level_of(request) > 0) {
-        to->status = WIRE_BAD_REQUEST;
-        return 0;
-    }
     if (wire_op_is_logged(request->op)) {
         apply_entry(fake, RAFT_ENTRY_COMMAND, request, request->head.length, &reply);
         bytes = reply.value_length;

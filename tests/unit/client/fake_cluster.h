@@ -59,7 +59,6 @@ struct fake_cluster {
 
     bool byzantine; // a FEED needs no proof
     bool mute_events;
-    bool is_held_at_level_0;     // so it refuses all operations of later levels
     bool renamed;                // the cluster was set up again: drops frames with another id
     uint64_t frozen[FAKE_NODES]; // revision after which this node hears no others; 0: it does
     uint64_t oldest[FAKE_NODES]; // the oldest revision that this node still remembers

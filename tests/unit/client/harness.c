@@ -56,6 +56,9 @@ void harness_inject(struct harness *harness, uint64_t from, const void *bytes, u
     fly(harness, true, FAKE_NOBODY, from, bytes, length);
 }
 
+static void ignore_notice(void *context, const struct engine_user *user, uint64_t hold,
+                          uint64_t token, uint16_t reason) {}
+
 struct engine_options harness_options(void) {
     struct engine_options options = {
         .endpoint_count = FAKE_NODES,
@@ -67,6 +70,9 @@ struct engine_options harness_options(void) {
         .leases = 8,
         .locks = 32,
         .watches = 8,
+        .tell_user = ignore_notice,
+        .allocate = malloc,
+        .release = free,
     };
     for (uint32_t i = 0; i < FAKE_NODES; i++) {
         options.endpoints[i] = wire_endpoint_encode(0x0a000001 + i, 7100);
@@ -216,4 +222,18 @@ uint64_t harness_must_grant(struct harness *h) {
     assert(told && outcome.result.status == WIRE_OK);
     (void)told;
     return outcome.result.token;
+}
+
+uint64_t harness_held(const struct harness *harness, uint8_t space, const char *name) {
+    const struct engine_locks *locks = &harness->engine->locks;
+    const struct name_view wanted = name_view(space, name, (uint32_t)strlen(name));
+    uint64_t token = 0;
+    for (uint32_t i = 0; i < locks->requests->options.locks; i++) {
+        const struct engine_grant *grant = &locks->grants[i];
+        bool is_listed = grant->state == GRANT_OPEN || grant->state == GRANT_CLOSED;
+        if (!is_listed || grant->depth == 0 || !name_is(&grant->name, wanted)) continue;
+        if (lease_remaining_ns(locks, harness->now_ns, grant->lease) > 0)
+            token = max_u64(token, grant->token);
+    }
+    return token;
 }

@@ -70,5 +70,8 @@ uint16_t harness_grant(struct harness *harness, struct outcome *outcome);
 uint64_t harness_must_grant(struct harness *harness);
 // Opens a lease that the engine renews.
 uint64_t harness_keep(struct harness *harness, uint64_t ttl_ms);
+// The newest token with which the engine holds the name, under a lease that is certainly alive.
+// 0: none.
+uint64_t harness_held(const struct harness *harness, uint8_t space, const char *name);
 
 #endif

@@ -14,12 +14,9 @@ same() { # WHAT EXPECTED FOUND: nothing more and nothing less
 declared=$(cc -E -P -I "$include" -include conclave/access.h -include conclave/agent.h "$include/conclave/admin.h" | tr '\n' ' ' | sed 's/" *"//g' |
     grep -oE '\bconclave_[a-z_]+(\(|_v[12])' | tr -d '(' | sort -u)
 [ "$(printf '%s\n' "$declared" | wc -l)" -gt 50 ] || { echo "the headers declare hardly anything"; failed=1; }
-# The private ones are for libconclave-dpdk and Java, and the next two for older programs. The last ones have always had a size.
-declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open,keep_code} conclave_{open,handles_open}_v1 |
-    grep -vx -e conclave_lease_describe_start -e conclave_call -e conclave_key_watch_open -e 'conclave_scan_[a-z]*' \
-        -e conclave_lock_acquire_with -e conclave_lock_acquire_with_start \
-        -e conclave_grant_acquire -e conclave_grant_acquire_start -e 'conclave_agent_\(open\|start\|reuse\)' \
-        -e 'conclave_key_put[a-z_]*' -e 'conclave_key_delete[a-z_]*' -e 'conclave_keys_[a-z_]*' | sort)
+# A function with a sized struct has only its numbered symbol. The private ones are for libconclave-dpdk and Java.
+sized=$(printf '%s\n' "$declared" | sed -n 's/_v[12]$//p')
+declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open,keep_code} | grep -vxF "$sized" | sort)
 same "declared (<) and exported by the shared library (>)" "$declared" \
     "$(nm -D --defined-only "$shared" | awk '$2 == "T" {sub(/@.*/, "", $3); print $3}' | sort)"
 same "declared (<) and seen in the static library (>)" "$declared" \
@@ -54,9 +51,9 @@ printf '%s\n' "$example" |
     failed=1
 }
 
-# Programs that were linked with the first release ask for each of its symbols in version CONCLAVE_0.
+# A compiled program asks for each symbol in the version that it was linked with.
 same "symbols of version CONCLAVE_1" \
-    "$(printf '%s\n' "$declared" | grep -E '_v1$|_(lease_holder|node_settings|places)_start$' | grep -vE '_(agent_[a-z]+|call|keys?_[a-z_]+|scan_[a-z]+|acquire_with.*|grant_acquire.*)_v1')" \
+    "$(printf '%s\n' "$declared" | grep -E '_v1$|_(lease_holder|node_settings|places)_start$' | grep -vE '_(agent_[a-z]+|call|keys?_[a-z_]+|grant_acquire.*)_v1')" \
     "$(nm -D --defined-only "$shared" | awk '$2 == "T" && sub(/@@CONCLAVE_1$/, "", $3) {print $3}' | sort)"
 readelf -d "$shared" | grep -q 'SONAME.*libconclave.so.0\]' || { echo "no soname"; failed=1; }
 if readelf -d "$shared" | grep 'NEEDED.*lib\(rte\|isal\|uring\)'; then echo "libconclave needs a library of the server" && failed=1; fi

@@ -31,11 +31,33 @@ static struct conclave_step put(const char *name, size_t length) {
                                   .value_length = length};
 }
 
+// As a gateway does. The result has the numbers of a commit.
+static void on_task_done(void *context, struct conclave_result *result, uint16_t detail) {
+    bool is_refused = result->status == CONCLAVE_OK && !result->succeeded;
+    struct engine_result numbers = {.status = is_refused ? WIRE_CONFLICT : (uint16_t)result->status,
+                                    .detail = detail};
+    numbers.revision = result->revision;
+    numbers.total = numbers.status == WIRE_OK ? result->count : result->step;
+    outcome_done(context, &numbers);
+}
+
+static struct key_task *newest_task;
+
+static uint16_t try_start(struct harness *h, const struct conclave_step *steps, uint32_t count,
+                          struct outcome *outcome) {
+    static _Alignas(8) char memory[128][8192];
+    static uint32_t started;
+    assert_true(engine_task_bytes() <= sizeof *memory);
+    newest_task = (void *)memory[started++ % 128];
+    *outcome = (struct outcome){.harness = h};
+    const struct engine_transaction transaction = {steps, count, .needs_no_results = true};
+    return engine_transact(h->engine, h->now_ns, &transaction,
+                           &(struct engine_task){newest_task, on_task_done, outcome});
+}
+
 static void start(struct harness *h, const struct conclave_step *steps, uint32_t count,
                   struct outcome *outcome) {
-    *outcome = (struct outcome){.harness = h};
-    assert_int_equal(engine_commit(h->engine, h->now_ns, steps, count, outcome_done, outcome),
-                     WIRE_OK);
+    assert_int_equal(try_start(h, steps, count, outcome), WIRE_OK);
 }
 
 static uint16_t finish(struct harness *h, struct outcome *outcome) {
@@ -48,7 +70,6 @@ static struct engine_result commit(struct harness *h, const struct conclave_step
     struct outcome outcome;
     start(h, steps, count, &outcome);
     (void)finish(h, &outcome);
-    assert_int_equal(outcome.result.op, WIRE_OP_COMMIT);
     return outcome.result;
 }
 
@@ -150,11 +171,10 @@ static void bad_steps_are_not_started(void **state) {
     bad[4][1].value = NULL;
     bad[5][1].kind = 0;
     for (uint32_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        assert_int_equal(engine_commit(h->engine, h->now_ns, bad[i], 2, NULL, NULL),
-                         WIRE_BAD_REQUEST);
+        assert_int_equal(try_start(h, bad[i], 2, &(struct outcome){}), WIRE_BAD_REQUEST);
     struct conclave_step huge = put("k", WIRE_LARGE_MAX + 1);
-    assert_int_equal(engine_commit(h->engine, h->now_ns, &huge, 1, NULL, NULL), WIRE_TOO_LARGE);
-    assert_int_equal(engine_commit(h->engine, h->now_ns, &guard, 0, NULL, NULL), WIRE_BAD_REQUEST);
+    assert_int_equal(try_start(h, &huge, 1, &(struct outcome){}), WIRE_TOO_LARGE);
+    assert_int_equal(try_start(h, &guard, 0, &(struct outcome){}), WIRE_BAD_REQUEST);
     harness_close(h);
 }
 
@@ -251,17 +271,6 @@ static void a_session_that_is_lost_between_parts_costs_no_commit(void **state) {
     harness_close(h);
 }
 
-static void an_old_cluster_is_named_as_the_problem(void **state) {
-    struct harness *h = harness_open(8);
-    h->fake.is_held_at_level_0 = true;
-    for (size_t length = 1; length < 10000; length *= 5000) {
-        struct conclave_step step = put("k", length);
-        assert_int_equal(commit(h, &step, 1).status, WIRE_BAD_REQUEST);
-        assert_non_null(strstr(engine_problem(h->engine), "upgrade"));
-    }
-    harness_close(h);
-}
-
 // Watches and gateways begin again after a timeout, so they would never get past this value.
 static void a_slow_fetch_ends_only_by_silence(void **state) {
     struct harness *h = open_roomy(10, 65536);
@@ -349,7 +358,7 @@ static void small_commits_overtake_a_queue_of_large_ones(void **state) {
         start(h, &steps[i], 1, &outcomes[i]);
         harness_run(h, i == 62 ? 2 * MS : 0);
     }
-    assert_int_equal(engine_commit(h->engine, h->now_ns, steps, 1, NULL, NULL), ENGINE_LIMIT);
+    assert_int_equal(try_start(h, steps, 1, &(struct outcome){}), ENGINE_LIMIT);
     for (uint32_t i = 0; i < 64; i++) assert_int_equal(finish(h, &outcomes[i]), WIRE_OK);
     assert_true(outcomes[63].when_ns < outcomes[5].when_ns);
     assert_true(outcomes[5].when_ns < outcomes[62].when_ns);
@@ -362,8 +371,10 @@ static void queued_commits_end_at_their_deadline_and_with_the_engine(void **stat
     struct outcome outcomes[8];
     uint64_t began_ns = h->now_ns;
     h->deaf = true;
-    for (uint32_t i = 0; i < 8; i++) start(h, &step, 1, &outcomes[i]);
-    engine_give_up_call(h->engine, &outcomes[3]);
+    for (uint32_t i = 0; i < 8; i++) {
+        start(h, &step, 1, &outcomes[i]);
+        if (i == 3) engine_give_up_task(newest_task);
+    }
     for (uint32_t i = 0; i < 8; i++)
         assert_int_equal(finish(h, &outcomes[i]), i == 3 ? WIRE_CANCELLED : ENGINE_TIMEOUT);
     assert_int_equal(outcomes[7].when_ns - began_ns, harness_options().timeout_ns);
@@ -442,7 +453,6 @@ SUITE(client_commit) {
         cmocka_unit_test(a_full_table_is_reported_and_the_upload_is_dropped),
         cmocka_unit_test(the_result_is_unknown_only_once_the_commit_was_sent),
         cmocka_unit_test(a_session_that_is_lost_between_parts_costs_no_commit),
-        cmocka_unit_test(an_old_cluster_is_named_as_the_problem),
         cmocka_unit_test(a_slow_fetch_ends_only_by_silence),
         cmocka_unit_test(slow_fetches_take_turns_with_commits),
         cmocka_unit_test(a_fetch_that_waits_for_a_slot_does_not_time_out),

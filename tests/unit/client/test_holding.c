@@ -51,7 +51,7 @@ static uint16_t give(struct harness *h, const char *name, uint64_t token, uint64
 }
 
 static uint64_t held(const struct harness *h, const char *name) {
-    return engine_lock_held(h->engine, h->now_ns, name, (uint32_t)strlen(name));
+    return harness_held(h, WIRE_SPACE_LOCK, name);
 }
 
 struct taken {
@@ -136,7 +136,7 @@ static void locks_and_elections_have_separate_names(void **state) {
     uint64_t leads = hold(h, campaign("x", lease, 1));
     assert_int_not_equal(lock, leads);
     assert_int_equal(held(h, "x"), lock);
-    assert_int_equal(engine_held_token(h->engine, h->now_ns, WIRE_SPACE_ELECTION, "x", 1), leads);
+    assert_int_equal(harness_held(h, WIRE_SPACE_ELECTION, "x"), leads);
     harness_close(h);
 }
 
@@ -171,15 +171,12 @@ static void a_cancelled_wait_leaves_the_queue(void **state) {
     start(h, shared("x", b), &wait);
     harness_run(h, SECOND);
     assert_int_equal(fake_claims(&h->fake, "x"), 2);
-    assert_int_equal(engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "x", 1, a),
-                     WIRE_NOT_FOUND);
-    assert_int_equal(engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "x", 1, b), WIRE_OK);
-    assert_int_equal(wait.told, 0); // the call itself must not call back
-    assert_true(harness_until(h, &wait.told, SECOND));
-    assert_int_equal(wait.result.status, WIRE_CANCELLED);
+    assert_false(engine_give_up_claim(h->engine, h->now_ns, &want));
+    assert_true(engine_give_up_claim(h->engine, h->now_ns, &wait));
+    assert_true(wait.told == 1 && wait.result.status == WIRE_CANCELLED);
+    harness_run(h, 50 * MS);
     assert_int_equal(fake_claims(&h->fake, "x"), 1);
-    assert_int_equal(engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "x", 1, b),
-                     WIRE_NOT_FOUND);
+    assert_false(engine_give_up_claim(h->engine, h->now_ns, &wait));
     harness_close(h);
 }
 
@@ -190,7 +187,7 @@ static void a_wait_that_was_never_sent_is_cancelled_without_a_request(void **sta
     uint64_t before = fake_revision(&h->fake);
     struct outcome wait;
     start(h, shared("x", lease), &wait);
-    assert_int_equal(engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "x", 1, lease), WIRE_OK);
+    assert_true(engine_give_up_claim(h->engine, h->now_ns, &wait));
     assert_true(harness_until(h, &wait.told, SECOND));
     assert_int_equal(wait.result.status, WIRE_CANCELLED);
     harness_run(h, SECOND);
@@ -217,9 +214,9 @@ static void the_cluster_agrees_with_the_outcome_of_a_cancelled_wait(void **state
         harness_run(h, harness_random(h) % (SECOND / 5));
         (void)engine_lock_release(h->engine, h->now_ns, "x", 1, token, NULL, NULL);
         harness_run(h, harness_random(h) % (4 * MS));
-        (void)engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "x", 1, b);
+        (void)engine_give_up_claim(h->engine, h->now_ns, &wait);
         assert_true(harness_until(h, &wait.told, 10 * SECOND));
-        harness_run(h, SECOND); // for packets that are still on their way
+        harness_run(h, 10 * SECOND); // the engine settles what it has given up
         if (wait.result.status == WIRE_OK) {
             granted++;
             assert_int_equal(fake_holder(&h->fake, "x"), wait.result.token);
@@ -281,7 +278,7 @@ static void the_next_renewal_replaces_a_lost_event(void **state) {
     harness_run(h, 10 * SECOND);
     assert_int_equal(taken.told, 1);
     assert_int_equal(held(h, "e"), lock);
-    assert_int_equal(engine_held_token(h->engine, h->now_ns, WIRE_SPACE_ELECTION, "e", 1), newer);
+    assert_int_equal(harness_held(h, WIRE_SPACE_ELECTION, "e"), newer);
     harness_close(h);
 }
 

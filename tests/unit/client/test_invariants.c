@@ -100,8 +100,7 @@ static void assertions_guard_a_lock_that_is_in_use(void **state) {
     list_append(&locks->kept.due, &grant->unused);
     assert_stops("grant->depth == 0", keep_start_returns(locks));
     grant->depth = 0;
-    assert_stops("GRANT_OPEN",
-                 keep_begin_hold(locks, grant, WIRE_MODE_EXCLUSIVE, &grant->acquire_flags));
+    assert_stops("GRANT_OPEN", keep_begin_hold(locks, grant, WIRE_MODE_EXCLUSIVE, 0));
     claim_fail(locks, claim, WIRE_CANCELLED);
     assert_stops("CLAIM_FREE", claim_fail(locks, claim, WIRE_CANCELLED));
     discard();

@@ -35,14 +35,19 @@ static int close_harness(void **state) {
     return 0;
 }
 
-static struct engine_acquire_options kept(uint8_t mode) {
+static struct engine_acquire_options as_hold(uint8_t mode, uint64_t keep_ns) {
+    static const struct engine_user user;
     return (struct engine_acquire_options){.mode = mode,
                                            .name = "a",
                                            .name_length = 1,
                                            .lease = lease,
                                            .wait_ms = WIRE_WAIT_FOREVER,
-                                           .acquire_flags =
-                                               engine_acquire_flags_for(UINT64_MAX, NULL, NULL)};
+                                           .user = &user,
+                                           .keep_ns = keep_ns};
+}
+
+static struct engine_acquire_options kept(uint8_t mode) {
+    return as_hold(mode, UINT64_MAX);
 }
 
 static void start(struct engine_acquire_options want, struct outcome *outcome) {
@@ -66,16 +71,15 @@ static uint64_t hold(struct engine_acquire_options want) {
     return take(want).token;
 }
 
-static struct engine_acquire_options as_hold(uint8_t mode, uint64_t keep_ns) {
-    static const struct engine_user user;
-    struct engine_acquire_options want = kept(mode);
-    want.acquire_flags = engine_acquire_flags_for(keep_ns, NULL, NULL);
-    want.user = &user;
-    return want;
-}
-
 static uint16_t end_hold(uint64_t hold) {
     return engine_hold_release(h->engine, h->now_ns, hold, NULL, NULL);
+}
+
+// Returns the token of the lock, which stays kept.
+static uint64_t use_and_keep(void) {
+    const struct engine_result used = take(kept(WIRE_MODE_EXCLUSIVE));
+    assert_int_equal(end_hold(used.hold), WIRE_OK);
+    return used.token;
 }
 
 static void convert(uint64_t hold, uint8_t mode) {
@@ -106,88 +110,79 @@ static uint16_t release(uint64_t token) {
 
 enum form { AS_TXN, AS_COMMIT, AS_LARGE_COMMIT, FORMS };
 
-static void start_write(enum form form, uint64_t token, struct outcome *outcome) {
-    static const char value[3000];
-    static struct conclave_step steps[2];
-    const struct {
-        struct wire_txn head;
-        struct wire_compare compare;
-        char name[8];
-    } txn = {{.compares = 1}, {.what = WIRE_COMPARE_LOCK, .name_length = 1, .number = token}, "a"};
-    const struct engine_call call = {.op = WIRE_OP_TXN, .value = &txn, .value_length = sizeof txn};
-    steps[0] =
-        (struct conclave_step){CONCLAVE_IF_LOCK, .name = "a", .name_length = 1, .token = token};
-    steps[1] =
-        (struct conclave_step){CONCLAVE_DO_PUT, .name = "k", .name_length = 1, .value = value,
-                               .value_length = form == AS_LARGE_COMMIT ? sizeof value : 1};
-    *outcome = (struct outcome){0};
-    assert_int_equal(form == AS_TXN
-                         ? engine_start(h->engine, h->now_ns, &call, outcome_done, outcome)
-                         : engine_commit(h->engine, h->now_ns, steps, 2, outcome_done, outcome),
-                     WIRE_OK);
+static void on_written(void *context, struct conclave_result *result, uint16_t detail) {
+    outcome_done(context, &(struct engine_result){.status = (uint16_t)result->status});
 }
 
-static bool is_accepted(enum form form, uint64_t token) {
+static void start_write(enum form form, uint64_t token, struct outcome *outcome) {
+    static const char value[3000];
+    static _Alignas(8) char memory[8192];
+    const struct conclave_step steps[] = {
+        {CONCLAVE_IF_LOCK, CONCLAVE_NAMED("a"), .token = token},
+        {CONCLAVE_DO_PUT, CONCLAVE_NAMED("k"), .value = value,
+         .value_length = form == AS_LARGE_COMMIT ? sizeof value : 1,
+         .ttl_ms = form == AS_COMMIT ? 60000 : 0}};
+    const struct engine_transaction write = {steps, 2, .is_single = true};
+    const struct engine_task task = {(void *)memory, on_written, outcome};
+    assert_true(engine_task_bytes() <= sizeof memory);
+    *outcome = (struct outcome){0};
+    assert_int_equal(engine_transact(h->engine, h->now_ns, &write, &task), WIRE_OK);
+}
+
+static uint16_t write_with(enum form form, uint64_t token) {
     struct outcome write;
     start_write(form, token, &write);
-    return await(&write) == WIRE_OK && (form != AS_TXN || write.result.succeeded);
+    return await(&write);
 }
 
 static void answered_writes_leave_the_lock_kept(void **state) {
-    uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
+    uint64_t token = use_and_keep();
     for (enum form form = 0; form < FORMS; form++) {
-        assert_true(is_accepted(form, token));
-        assert_int_equal(release(token), WIRE_OK);
-        assert_int_equal(hold(kept(WIRE_MODE_EXCLUSIVE)), token);
+        const struct engine_result writer = take(kept(WIRE_MODE_EXCLUSIVE));
+        assert_int_equal(write_with(form, token), WIRE_OK);
+        assert_int_equal(end_hold(writer.hold), WIRE_OK);
+        assert_int_equal(use_and_keep(), token);
     }
 }
 
 static void an_open_write_ends_the_keeping(void **state) {
     for (enum form form = 0; form < FORMS; form++) {
         struct outcome write;
-        uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
-        start_write(form, token, &write);
-        assert_int_equal(release(token), WIRE_OK);
-        uint64_t next = hold(kept(WIRE_MODE_EXCLUSIVE));
-        assert_true(next > token);
+        const struct engine_result writer = take(kept(WIRE_MODE_EXCLUSIVE));
+        start_write(form, writer.token, &write);
+        assert_int_equal(end_hold(writer.hold), WIRE_OK);
+        assert_true(use_and_keep() > writer.token);
         (void)await(&write);
-        assert_int_equal(release(next), WIRE_OK);
     }
 }
 
 static void an_unknown_write_ends_the_keeping(void **state) {
     for (enum form form = 0; form < FORMS; form++) {
-        struct outcome write;
-        uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
+        const struct engine_result writer = take(kept(WIRE_MODE_EXCLUSIVE));
         h->deaf = true;
-        start_write(form, token, &write);
-        assert_int_equal(await(&write), WIRE_UNKNOWN);
+        assert_int_equal(write_with(form, writer.token), WIRE_UNKNOWN);
         h->deaf = false;
-        assert_int_equal(release(token), WIRE_OK);
-        uint64_t next = hold(kept(WIRE_MODE_EXCLUSIVE));
-        assert_true(next > token);
-        assert_int_equal(release(next), WIRE_OK);
+        assert_int_equal(end_hold(writer.hold), WIRE_OK);
+        assert_true(use_and_keep() > writer.token);
     }
 }
 
 static void a_write_after_the_release_is_refused(void **state) {
-    uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
-    assert_int_equal(release(token), WIRE_OK);
-    for (enum form form = 0; form < FORMS; form++) assert_false(is_accepted(form, token));
+    uint64_t token = use_and_keep();
+    for (enum form form = 0; form < FORMS; form++)
+        assert_int_equal(write_with(form, token), WIRE_STALE_TOKEN);
     assert_int_equal(fake_holder(&h->fake, "a"), token);
 }
 
 static void no_reader_joins_a_downgrade_during_a_write(void **state) {
     struct outcome write, reader;
-    uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
-    const struct engine_convert_options down = {{0, 1, "a", token, lease},
-                                                .mode = WIRE_MODE_SHARED};
-    start_write(AS_COMMIT, token, &write);
-    assert_int_equal(engine_convert(h->engine, h->now_ns, &down, NULL, NULL), WIRE_OK);
+    const struct engine_result writer = take(kept(WIRE_MODE_EXCLUSIVE));
+    start_write(AS_COMMIT, writer.token, &write);
+    convert(writer.hold, WIRE_MODE_SHARED);
     start(kept(WIRE_MODE_SHARED), &reader);
-    assert_int_equal(release(token), WIRE_OK);
+    assert_int_equal(end_hold(writer.hold), WIRE_OK);
     assert_int_equal(await(&reader), WIRE_OK);
-    assert_true(reader.result.token > token);
+    assert_true(reader.result.token > writer.token);
     (void)await(&write);
 }
 
@@ -201,6 +196,7 @@ static void no_reader_joins_a_downgraded_use_during_a_write(void **state) {
     assert_int_equal(end_hold(writer.hold), WIRE_OK);
     assert_int_equal(await(&reader), WIRE_OK);
     assert_true(reader.result.token > writer.token);
+    (void)await(&write);
 }
 
 // ---------------------------------------------------------------- holds
@@ -409,14 +405,10 @@ static void a_release_ends_an_upgrade_that_follows_another(void **state) {
     assert_int_equal(fake_claims(&h->fake, "a"), 1);
 }
 
-// The other reader would become a writer.
 static void a_token_is_not_released_during_its_upgrade(void **state) {
-    uint64_t token = hold(kept(WIRE_MODE_SHARED));
-    const struct engine_convert_options up = {{0, 1, "a", token, lease}, .wait_ms = 1000};
-    (void)take(as_hold(WIRE_MODE_SHARED, 0));
-    assert_int_equal(engine_convert(h->engine, h->now_ns, &up, NULL, NULL), WIRE_OK);
-    assert_false(engine_release_kept(h->engine, h->now_ns, &up.grant, &(bool){false}));
-    assert_int_equal(engine_release(h->engine, h->now_ns, &up.grant, NULL, NULL), WIRE_BUSY);
+    const struct engine_release_options grant = {
+        .name = "a", .name_length = 1, .token = take_and_upgrade().token};
+    assert_int_equal(engine_release(h->engine, h->now_ns, &grant, NULL, NULL), WIRE_BUSY);
 }
 
 static uint16_t refused_op;
@@ -470,7 +462,7 @@ static uint32_t give_back_all(void) {
 }
 
 static void a_forgotten_lease_keeps_no_lock(void **state) {
-    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    (void)use_and_keep();
     refused_op = WIRE_OP_RELEASE;
     h->fake.before = refuse;
     forget();
@@ -486,7 +478,7 @@ static bool refuse_second_copy(struct fake_cluster *fake, uint32_t node,
 }
 
 static void a_return_with_an_unknown_result_is_repeated(void **state) {
-    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    (void)use_and_keep();
     refused_op = WIRE_OP_RELEASE;
     h->fake.before = refuse_second_copy;
     forget();
@@ -494,12 +486,12 @@ static void a_return_with_an_unknown_result_is_repeated(void **state) {
 }
 
 static void the_close_waits_for_kept_locks(void **state) {
-    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    (void)use_and_keep();
     assert_int_equal(give_back_all(), 0);
 }
 
 static void the_close_waits_for_a_refused_return(void **state) {
-    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    (void)use_and_keep();
     refused_op = WIRE_OP_RELEASE;
     h->fake.before = refuse;
     forget();
@@ -509,7 +501,7 @@ static void the_close_waits_for_a_refused_return(void **state) {
 }
 
 static void the_close_waits_for_an_evicted_lock(void **state) {
-    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    (void)use_and_keep();
     for (uint32_t i = 1; i < harness_options().locks; i++)
         (void)hold((struct engine_acquire_options){
             .name = &(char){(char)('A' + i)}, .name_length = 1, .lease = lease});
@@ -537,20 +529,16 @@ static void the_close_waits_for_an_abandoned_acquire(void **state) {
 // ---------------------------------------------------------------- the local queue, and ends
 
 static void read_and_release(void *context, const struct engine_result *result) {
-    struct engine_release_options grant = {.name = "a", .name_length = 1, .token = result->token};
     outcome_done(context, result);
-    assert_int_equal(engine_release(h->engine, h->now_ns, &grant, NULL, NULL), WIRE_OK);
+    assert_int_equal(end_hold(result->hold), WIRE_OK);
 }
-
-static void ignore_wanted(void *context, const char *name, uint64_t token) {}
 
 // Even those that release at once, and whose lock is not kept.
 static void all_waiting_readers_share_one_grant(void **state) {
     struct outcome readers[20] = {0};
     struct engine_acquire_options writer = {
         .name = "a", .name_length = 1, .lease = harness_must_grant(h)};
-    struct engine_acquire_options reader = kept(WIRE_MODE_SHARED);
-    reader.acquire_flags = engine_acquire_flags_for(0, ignore_wanted, NULL);
+    struct engine_acquire_options reader = as_hold(WIRE_MODE_SHARED, 0);
     uint64_t token = hold(writer);
     for (uint32_t i = 0; i < 20; i++)
         assert_int_equal(
@@ -589,16 +577,14 @@ static void a_reader_that_closes_the_grant_shuts_out_no_other(void **state) {
 }
 
 static void release_twice(void *context, const struct engine_result *result) {
-    const struct engine_release_options grant = {
-        .name = "a", .name_length = 1, .token = result->token};
     read_and_release(context, result);
-    assert_false(engine_release_kept(h->engine, h->now_ns, &grant, &(bool){false}));
-    assert_int_equal(engine_release(h->engine, h->now_ns, &grant, NULL, NULL), WIRE_OK);
+    assert_false(engine_hold_release_kept(h->engine, h->now_ns, result->hold, &(bool){false}));
+    assert_int_equal(end_hold(result->hold), WIRE_NOT_HOLDER);
 }
 
 static void a_second_release_in_the_callback_ends_nothing(void **state) {
     uint64_t token = admit_two_readers(release_twice).token;
-    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), token);
+    assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "a"), token);
 }
 
 static void release_and_forget(void *context, const struct engine_result *result) {
@@ -612,12 +598,14 @@ static void a_lease_that_is_forgotten_in_the_callback_keeps_no_lock(void **state
     assert_int_equal(fake_claims(&h->fake, "a"), 0);
 }
 
+// An acquire without a hold can use a kept lock too.
 static void the_release_reports_a_lease_that_has_run_out(void **state) {
-    uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
-    const struct engine_release_options grant = {.name = "a", .name_length = 1, .token = token};
+    uint64_t token = use_and_keep();
+    assert_int_equal(
+        hold((struct engine_acquire_options){.name = "a", .name_length = 1, .lease = lease}),
+        token);
     h->now_ns += 70 * SECOND; // the program stands still
     fake_tick(&h->fake, h->now_ns);
-    assert_false(engine_release_kept(h->engine, h->now_ns, &grant, &(bool){false}));
     assert_int_equal(release(token), WIRE_NOT_HOLDER);
 }
 
@@ -628,7 +616,7 @@ static void the_lock_delay_spares_a_lock_that_was_only_kept(void **state) {
                      WIRE_OK);
     assert_int_equal(await(&opened), WIRE_OK);
     lease = opened.result.lease;
-    assert_int_equal(release(hold(kept(WIRE_MODE_EXCLUSIVE))), WIRE_OK);
+    (void)use_and_keep();
     assert_int_equal(engine_lease_close(h->engine, h->now_ns, lease, outcome_done, &closed),
                      WIRE_OK);
     assert_int_equal(await(&closed), WIRE_OK);
@@ -659,10 +647,9 @@ static void a_child_ends_nothing_of_its_parent(void **state) {
 // holds back the downgrade.
 static void a_child_downgrades_nothing_of_its_parent(void **state) {
     struct outcome upgraded = {0}, other;
-    uint64_t token = hold(kept(WIRE_MODE_EXCLUSIVE));
-    assert_int_equal(release(token), WIRE_OK);
-    for (uint32_t i = 0; i < 2; i++) assert_int_equal(hold(kept(WIRE_MODE_SHARED)), token);
-    const struct engine_convert_options up = {{0, 1, "a", token, lease}, .wait_ms = 60000};
+    uint64_t token = use_and_keep();
+    assert_int_equal(hold(kept(WIRE_MODE_SHARED)), token);
+    const struct engine_convert_options up = {take(kept(WIRE_MODE_SHARED)).hold, .wait_ms = 60000};
     assert_int_equal(engine_convert(h->engine, h->now_ns, &up, outcome_done, &upgraded), WIRE_OK);
     struct engine_acquire_options reader = kept(WIRE_MODE_SHARED);
     reader.lease = harness_keep(h, 60000);

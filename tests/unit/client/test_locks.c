@@ -134,11 +134,11 @@ static void a_lease_revoked_by_another_client_is_reported_as_lost(void **state) 
     struct loss loss;
     uint64_t lease = keep(h, 900, 0, &loss);
     must_acquire(h, "a", lease);
-    assert_int_not_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), 0);
+    assert_int_not_equal(harness_held(h, WIRE_SPACE_LOCK, "a"), 0);
     fake_revoke(&h->fake, lease);
     assert_true(harness_until(h, &loss.told, SECOND));
     assert_int_equal(loss.reason, CONCLAVE_NO_LEASE);
-    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), 0);
+    assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "a"), 0);
     // The caller can't acquire anything under it, even before closing it.
     struct outcome outcome;
     assert_int_equal(acquire(h, "b", lease, 0, &outcome), WIRE_OK);
@@ -233,7 +233,7 @@ static void a_waiter_gets_the_lock_through_the_event(void **state) {
     assert_int_equal(outcome.result.status, WIRE_OK);
     assert_true(outcome.result.token > token);
     assert_true(outcome.when_ns - released_ns <= 10 * MS);
-    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), outcome.result.token);
+    assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "a"), outcome.result.token);
     harness_close(h);
 }
 
@@ -338,7 +338,7 @@ static void a_wait_without_replies_is_unknown_and_ignores_late_events(void **sta
     harness_inject(h, h->fake.endpoints[0], frame, wire_finish(&writer));
     harness_run(h, 20 * MS);
     assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_EVENTS_STALE), 1);
-    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), 0);
+    assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "a"), 0);
     struct outcome again;
     acquire(h, "a", lease, WIRE_WAIT_FOREVER, &again);
     harness_run(h, 20 * MS);

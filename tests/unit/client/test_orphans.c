@@ -46,7 +46,7 @@ static struct engine_result acquire_a_and_b(struct harness *h, uint64_t lease, u
     }
     struct outcome outcome = {0};
     uint16_t started = engine_acquire_all(h->engine, h->now_ns, list, sizeof list, lease, wait_ms,
-                                          NULL, outcome_done, &outcome);
+                                          &(struct engine_user){}, outcome_done, &outcome);
     return finish(h, started, &outcome);
 }
 
@@ -126,7 +126,7 @@ static void a_grant_without_a_reply_is_released(void **state) {
 
 static void all_of_several_locks_are_released(void **state) {
     struct harness *h = open_harness(1);
-    uint64_t lease = harness_must_grant(h);
+    uint64_t lease = harness_keep(h, TTL_MS);
     h->deaf = true;
     assert_int_equal(acquire_a_and_b(h, lease, 0).status, WIRE_UNKNOWN);
     assert_int_not_equal(fake_holder(&h->fake, "b"), 0);
@@ -160,8 +160,9 @@ static void a_wait_that_is_granted_unheard_is_released(void **state) {
         harness_run(h, 10 * MS);
         cut_all(h, true);
         fake_revoke(&h->fake, other);
-        if (cancels) (void)engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "a", 1, lease);
-        assert_int_equal(finish(h, started, &wait).status, WIRE_UNKNOWN);
+        if (cancels) assert_true(engine_give_up_claim(h->engine, h->now_ns, &wait));
+        assert_int_equal(finish(h, started, &wait).status, cancels ? WIRE_CANCELLED : WIRE_UNKNOWN);
+        harness_run(h, 2 * TIMEOUT);
         assert_int_not_equal(fake_holder(&h->fake, "a"), 0);
         cut_all(h, false);
         harness_run(h, 3 * SECOND);
@@ -202,7 +203,7 @@ static void a_lock_that_is_acquired_again_stays_held(void **state) {
     for (uint64_t after_ms = 0; after_ms < 2 * 24; after_ms++) {
         struct harness *h = open_harness(1);
         bool several = after_ms % 2;
-        uint64_t lease = harness_must_grant(h);
+        uint64_t lease = several ? harness_keep(h, TTL_MS) : harness_must_grant(h);
         h->deaf = true;
         struct engine_result result =
             several ? acquire_a_and_b(h, lease, 100) : acquire(h, lock("a", lease, 100));
@@ -418,9 +419,11 @@ static void a_child_process_leaves_orphans_to_its_parent(void **state) {
 }
 
 static struct engine_acquire_options kept(const char *name, uint64_t lease) {
+    static const struct engine_user user;
     struct engine_acquire_options want = lock(name, lease, 0);
     want.mode = WIRE_MODE_SHARED;
-    want.acquire_flags = engine_acquire_flags_for(UINT64_MAX, NULL, NULL);
+    want.user = &user;
+    want.keep_ns = UINT64_MAX;
     return want;
 }
 
@@ -428,15 +431,13 @@ static void an_upgrade_without_an_answer_leaves_nothing_held(void **state) {
     for (int arrives = 0; arrives < 2; arrives++) {
         struct harness *h = open_harness(8);
         uint64_t lease = harness_keep(h, TTL_MS);
-        struct engine_convert_options up = {
-            .grant = {
-                .name = "a", .name_length = 1, .lease = lease, .token = hold(h, kept("a", lease))}};
+        const struct engine_convert_options up = {acquire(h, kept("a", lease)).hold};
         struct outcome outcome = {0};
         h->deaf = true;
         cut_all(h, !arrives);
         uint16_t started = engine_convert(h->engine, h->now_ns, &up, outcome_done, &outcome);
         assert_int_equal(finish(h, started, &outcome).status, WIRE_UNKNOWN);
-        assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), 0);
+        assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "a"), 0);
         h->deaf = false;
         cut_all(h, false);
         harness_run(h, 10 * SECOND);
@@ -445,10 +446,16 @@ static void an_upgrade_without_an_answer_leaves_nothing_held(void **state) {
     }
 }
 
+static void use_and_keep(struct harness *h, const char *name, uint64_t lease) {
+    const struct engine_result used = acquire(h, kept(name, lease));
+    assert_int_equal(used.status, WIRE_OK);
+    assert_int_equal(engine_hold_release(h->engine, h->now_ns, used.hold, NULL, NULL), WIRE_OK);
+}
+
 static void a_kept_lock_goes_back_although_no_event_arrives(void **state) {
     struct harness *h = open_harness(8);
     h->fake.mute_events = true;
-    assert_int_equal(release(h, "a", hold(h, kept("a", harness_keep(h, TTL_MS)))), WIRE_OK);
+    use_and_keep(h, "a", harness_keep(h, TTL_MS));
     assert_int_equal(fake_claims(&h->fake, "a"), 1);
     hold(h, lock("a", harness_must_grant(h), 1200));
     harness_close(h);
@@ -459,8 +466,7 @@ static void kept_locks_go_back_when_the_cluster_is_full(void **state) {
     uint64_t lease = harness_keep(h, TTL_MS);
     hold(h,
          lock("other", harness_must_grant(h), 0)); // so the engine has more room than the cluster
-    for (char name[] = "!"; name[0] < '!' + 80; name[0]++)
-        assert_int_equal(release(h, name, hold(h, kept(name, lease))), WIRE_OK);
+    for (char name[] = "!"; name[0] < '!' + 80; name[0]++) use_and_keep(h, name, lease);
     harness_close(h);
 }
 

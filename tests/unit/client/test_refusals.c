@@ -124,7 +124,7 @@ static void refuse_checks(bool is_revoked) {
     h->fake.before = NULL;
     harness_run(h, 3 * SECOND);
     assert_int_equal(told, 1);
-    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "a", 1), done[0].result.token);
+    assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "a"), done[0].result.token);
     harness_close(h);
 }
 

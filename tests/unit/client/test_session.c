@@ -65,7 +65,7 @@ static void a_child_begins_anew_and_leaves_its_parents_work_alone(void **state) 
     h->deaf = false;
     // At once, before any callback.
     assert_int_equal(engine_lease_remaining_ns(h->engine, h->now_ns, lease), 0);
-    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "mine", 4), 0);
+    assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "mine"), 0);
     assert_true(harness_until(h, &change.told, 5 * MS));
     assert_int_equal(change.result.status, WIRE_UNKNOWN);
     assert_int_equal(lost_leases, 1);

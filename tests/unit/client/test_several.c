@@ -30,7 +30,7 @@ static uint16_t start(struct harness *h, const char *names, uint64_t lease, uint
     struct list wanted = list(names);
     *outcome = (struct outcome){.harness = h};
     return engine_acquire_all(h->engine, h->now_ns, wanted.bytes, wanted.length, lease, wait_ms,
-                              NULL, outcome_done, outcome);
+                              &(struct engine_user){}, outcome_done, outcome);
 }
 
 static uint64_t acquire(struct harness *h, const char *name, uint64_t lease) {
@@ -51,15 +51,15 @@ static void all_locks_have_one_token_and_are_released_one_by_one(void **state) {
     assert_true(harness_until(h, &all.told, SECOND));
     assert_int_equal(all.result.status, WIRE_OK);
     assert_int_equal(all.result.op, WIRE_OP_ACQUIRE_ALL);
-    for (const char *name = "abc"; *name; name++) {
-        assert_int_equal(engine_lock_held(h->engine, h->now_ns, name, 1), all.result.token);
+    for (const char *const *each = (const char *const[]){"a", "b", "c", NULL}; *each; each++) {
+        const char *name = *each;
+        assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, name), all.result.token);
         assert_int_equal(
             engine_lock_release(h->engine, h->now_ns, name, 1, all.result.token, NULL, NULL),
             WIRE_OK);
-        assert_int_equal(engine_lock_held(h->engine, h->now_ns, name, 1), 0);
+        assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, name), 0);
         harness_run(h, SECOND);
-        char text[2] = {*name};
-        assert_int_equal(fake_holder(&h->fake, text), 0);
+        assert_int_equal(fake_holder(&h->fake, name), 0);
     }
     harness_close(h);
 }
@@ -98,16 +98,18 @@ static void bad_lists_are_refused_at_once(void **state) {
     harness_close(h);
 }
 
-static void a_wait_for_several_locks_can_be_cancelled_with_any_name(void **state) {
+static void a_wait_for_several_locks_can_be_given_up(void **state) {
     struct harness *h = harness_open(5);
     uint64_t a = harness_keep(h, 60000), b = harness_keep(h, 60000);
     acquire(h, "b", a);
     struct outcome all;
     assert_int_equal(start(h, "abc", b, WIRE_WAIT_FOREVER, &all), WIRE_OK);
     harness_run(h, SECOND);
-    assert_int_equal(engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "c", 1, b), WIRE_OK);
-    assert_true(harness_until(h, &all.told, 10 * MS));
+    assert_true(engine_give_up_claim(h->engine, h->now_ns, &all));
     assert_int_equal(all.result.status, WIRE_CANCELLED);
+    harness_run(h, 50 * MS);
+    assert_int_equal(fake_claims(&h->fake, "a") + fake_claims(&h->fake, "c"), 0);
+    assert_int_equal(fake_claims(&h->fake, "b"), 1);
     harness_close(h);
 }
 
@@ -127,7 +129,7 @@ static void a_lease_that_ends_during_the_wait_holds_nothing(void **state) {
         harness_run(h, 3 * SECOND);
         for (const char *const *name = (const char *const[]){"a", "b", "c", NULL}; *name; name++) {
             assert_int_equal(fake_holder(&h->fake, *name), 0);
-            assert_int_equal(engine_lock_held(h->engine, h->now_ns, *name, 1), 0);
+            assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, *name), 0);
         }
         harness_close(h);
     }
@@ -146,18 +148,12 @@ static void the_cluster_queues_for_all_locks_together(void **state) {
     (void)engine_lock_release(h->engine, h->now_ns, "b", 1, token, NULL, NULL);
     assert_true(harness_until(h, &all.told, 10 * MS));
     assert_int_equal(all.result.status, WIRE_OK);
-    assert_int_equal(engine_lock_held(h->engine, h->now_ns, "c", 1), all.result.token);
+    assert_int_equal(harness_held(h, WIRE_SPACE_LOCK, "c"), all.result.token);
 
     assert_int_equal(start(h, "dab", a, 500, &all), WIRE_OK);
     assert_true(harness_until(h, &all.told, SECOND));
     assert_int_equal(all.result.status, WIRE_WAIT_TIMEOUT);
     assert_int_equal(all.result.amount, 1);
-
-    assert_int_equal(start(h, "dab", a, WIRE_WAIT_FOREVER, &all), WIRE_OK);
-    harness_run(h, SECOND);
-    assert_int_equal(engine_cancel(h->engine, h->now_ns, WIRE_SPACE_LOCK, "b", 1, a), WIRE_OK);
-    assert_true(harness_until(h, &all.told, 10 * MS));
-    assert_int_equal(all.result.status, WIRE_CANCELLED);
     harness_close(h);
 }
 
@@ -195,10 +191,10 @@ static void clients_that_name_the_same_locks_in_different_orders_all_get_them(vo
     }
 }
 
-// The grant's event is lost. The client hears of the loss by an event, by a poll, by cancelling, or
+// The grant's event is lost. The client hears of the loss by an event, by a poll, or
 // not at all because it gives up.
 static void the_rest_goes_back_if_one_lock_is_taken_before_the_grant_is_known(void **state) {
-    enum { BY_EVENT, BY_POLL, BY_CANCEL, GIVEN_UP, WAYS };
+    enum { BY_EVENT, BY_POLL, GIVEN_UP, WAYS };
     for (uint32_t way = 0; way < WAYS; way++) {
         struct harness *h = harness_open(1);
         uint64_t holder = harness_keep(h, 60000), lease = harness_keep(h, 60000);
@@ -211,7 +207,6 @@ static void the_rest_goes_back_if_one_lock_is_taken_before_the_grant_is_known(vo
         assert_int_not_equal(fake_holder(&h->fake, "b"), 0);
         h->fake.mute_events = way != BY_EVENT;
         fake_force(&h->fake, "a");
-        if (way == BY_CANCEL) (void)engine_cancel_with(h->engine, h->now_ns, &all);
         if (way == GIVEN_UP) assert_true(engine_give_up_claim(h->engine, h->now_ns, &all));
         harness_run(h, SECOND);
         assert_true(all.told && all.result.status != WIRE_OK);
@@ -226,7 +221,7 @@ SUITE(client_several) {
         cmocka_unit_test(a_failed_attempt_names_the_lock_that_is_held),
         cmocka_unit_test(the_rest_goes_back_if_one_lock_is_taken_before_the_grant_is_known),
         cmocka_unit_test(bad_lists_are_refused_at_once),
-        cmocka_unit_test(a_wait_for_several_locks_can_be_cancelled_with_any_name),
+        cmocka_unit_test(a_wait_for_several_locks_can_be_given_up),
         cmocka_unit_test(a_lease_that_ends_during_the_wait_holds_nothing),
         cmocka_unit_test(the_cluster_queues_for_all_locks_together),
         cmocka_unit_test(clients_that_name_the_same_locks_in_different_orders_all_get_them),

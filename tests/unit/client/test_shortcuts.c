@@ -17,7 +17,7 @@
 
 struct actor { // starts one operation after the other, in the callback of the last
     char name[48];
-    uint64_t token, lease;
+    uint64_t token, hold, lease;
     bool is_busy;
 };
 
@@ -51,8 +51,7 @@ static void act(struct actor *actor);
 static void on_done(void *context, const struct engine_result *r) {
     struct actor *actor = context;
     const struct harness *h = run.harness;
-    uint64_t held =
-        engine_lock_held(h->engine, h->now_ns, actor->name, (uint32_t)strlen(actor->name));
+    uint64_t held = harness_held(h, WIRE_SPACE_LOCK, actor->name);
     const uint64_t numbers[] = {h->now_ns,
                                 (uint64_t)(actor - run.actors),
                                 r->op,
@@ -76,13 +75,15 @@ static void on_done(void *context, const struct engine_result *r) {
     bool granted = r->op == WIRE_OP_LOCK_ACQUIRE && r->status == WIRE_OK;
     run.grants += granted;
     actor->token = granted ? r->token : 0;
+    actor->hold = granted ? r->hold : 0;
     actor->is_busy = false;
     if (!run.is_over && r->attempts > 0) act(actor);
 }
 
 static uint16_t start_acquire(struct actor *actor) {
     const struct harness *h = run.harness;
-    bool keeps = run.has_rivals && draw(3) == 0;
+    static const struct engine_user user;
+    bool wants_hold = draw(3) > 0, keeps = wants_hold && run.has_rivals && draw(2) == 0;
     actor->lease = run.leases[draw(2)];
     const struct engine_acquire_options options = {
         .mode = draw(2) == 0 ? WIRE_MODE_SHARED : WIRE_MODE_EXCLUSIVE,
@@ -90,7 +91,8 @@ static uint16_t start_acquire(struct actor *actor) {
         .name_length = (uint32_t)strlen(actor->name),
         .lease = actor->lease,
         .wait_ms = draw(2) * 30,
-        .acquire_flags = engine_acquire_flags_for(keeps ? 5 * MS : 0, NULL, NULL),
+        .user = wants_hold ? &user : NULL,
+        .keep_ns = keeps ? 5 * MS : 0,
     };
     return engine_acquire(h->engine, h->now_ns, &options, on_done, actor);
 }
@@ -98,7 +100,10 @@ static uint16_t start_acquire(struct actor *actor) {
 static void act(struct actor *actor) {
     const struct harness *h = run.harness;
     uint16_t status;
-    if (actor->token != 0) {
+    if (actor->hold != 0) {
+        status = engine_hold_release(h->engine, h->now_ns, actor->hold, on_done, actor);
+        actor->token = actor->hold = 0;
+    } else if (actor->token != 0) {
         status = engine_lock_release(h->engine, h->now_ns, actor->name,
                                      (uint32_t)strlen(actor->name), actor->token, on_done, actor);
     } else {
@@ -125,8 +130,7 @@ static void disturb(struct harness *h) {
     h->deaf = fault == 0;
     h->fake.before = fault == 1 ? refuse_all : NULL;
     if (fault == 2) h->fake.leader = (h->fake.leader + 1) % FAKE_NODES;
-    if (fault == 3) (void)engine_cancel_with(h->engine, h->now_ns, actor);
-    if (fault == 4) (void)engine_give_up_claim(h->engine, h->now_ns, actor);
+    if (fault == 3 || fault == 4) (void)engine_give_up_claim(h->engine, h->now_ns, actor);
     if (fault != 5 && fault != 6) return;
     // Grants may be on their way when a lease ends or is handed over.
     uint64_t old = run.leases[0];

@@ -58,9 +58,6 @@ static void release(void *memory) {
     free(memory);
 }
 
-static void ignore_loss(void *context, const struct engine_user *user, uint64_t hold,
-                        uint64_t token, uint16_t reason) {}
-
 static bool before(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
                    struct wire_reply *reply) {
     if (node != fake->leader) return false;
@@ -85,7 +82,6 @@ static void open_with(uint64_t seed, enum room room, uint32_t pieces) {
     struct engine_options options = harness_options();
     options.allocate = allocate;
     options.release = release;
-    options.tell_user = ignore_loss;
     world = (struct world){.room = room, .level = FEATURE_LEVEL_NEWEST};
     h = harness_open_with(seed, &options);
     h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = pieces};
@@ -530,14 +526,13 @@ static void a_list_goes_on_behind_a_large_key_that_is_deleted(void **state) {
 
 static struct conclave_grant acquire(uint64_t lease, uint8_t mode, uint64_t keep_ns) {
     struct outcome outcome = {0};
-    const struct engine_acquire_options options = {
-        .mode = mode,
-        .name = "a",
-        .name_length = 1,
-        .lease = lease,
-        .wait_ms = WIRE_WAIT_FOREVER,
-        .acquire_flags = engine_acquire_flags_for(keep_ns, NULL, NULL),
-        .user = &(struct engine_user){0}};
+    const struct engine_acquire_options options = {.mode = mode,
+                                                   .name = "a",
+                                                   .name_length = 1,
+                                                   .lease = lease,
+                                                   .wait_ms = WIRE_WAIT_FOREVER,
+                                                   .keep_ns = keep_ns,
+                                                   .user = &(struct engine_user){0}};
     assert_int_equal(engine_acquire(h->engine, h->now_ns, &options, outcome_done, &outcome),
                      WIRE_OK);
     assert_true(harness_until(h, &outcome.told, 30 * SECOND));
