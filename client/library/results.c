@@ -482,12 +482,12 @@ static bool is_reported_directly(const struct handle_call *call) {
     return !call->abandoned && !handle->closing && !handle->queue && !handle->background;
 }
 
-// The success of an acquire or a release has only four numbers. Zeroing all other fields would
+// The success of an acquire or a release has only a few numbers. Zeroing all other fields would
 // cost more than all the rest, so the handle has a result in which they stay zero.
 void handle_tell(void *context, const struct engine_result *from) {
     struct handle_call *call = context;
     bool acquires = from->op == WIRE_OP_LOCK_ACQUIRE;
-    if ((!acquires && from->op != WIRE_OP_RELEASE) || from->status != WIRE_OK || from->hold ||
+    if ((!acquires && from->op != WIRE_OP_RELEASE) || from->status != WIRE_OK ||
         !is_reported_directly(call)) {
         tell_anything(call, from);
         return;
@@ -495,6 +495,8 @@ void handle_tell(void *context, const struct engine_result *from) {
     struct conclave_result *result = &call->handle->lock_result;
     result->lease = acquires ? from->lease : 0;
     result->token = acquires ? from->token : 0;
+    result->grant = (struct conclave_grant){};
+    if (from->hold) result->grant = (struct conclave_grant){call->handle, from->hold, from->token};
     result->index = from->index;
     result->round_trip_us = from->round_trip_ns / US_NS;
     conclave_done_fn done = call->done;

@@ -262,8 +262,8 @@ void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
 // Is this all that claim_granted() has to do for the answer to the claim's own request: list the
 // grant, free the claim, and pass the answer on? It is for one name, and has not been in any queue.
 static bool is_simply_granted(const struct engine_locks *locks, const struct engine_claim *claim) {
-    return !locks->requests->options.takes_no_shortcuts && !claim->hold && !claim->lease_closing &&
-           locks->kept.local_claims == 0 &&
+    return !locks->requests->options.takes_no_shortcuts && !claim->converts &&
+           !claim->lease_closing && locks->kept.local_claims == 0 &&
            lease_remaining_ns(locks, locks->requests->now_ns, claim->lease) > 0;
 }
 
@@ -290,7 +290,9 @@ FLATTENED static void on_answered(void *context, const struct engine_result *res
     }
     (void)grant_add(locks, claim, result->token);
     free_claim(locks, claim);
-    if (claim->done) claim->done(claim->context, result);
+    struct engine_result granted = *result;
+    granted.hold = claim->hold;
+    if (claim->done) claim->done(claim->context, &granted);
 }
 
 // ---------------------------------------------------------------- starting
