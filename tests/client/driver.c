@@ -196,9 +196,7 @@ int main(void) {
         while (strncmp(line, operations[which].word, strlen(operations[which].word)) != 0) which++;
         for (size_t i = 0; i < count; i++) read_step(i);
         printf("{");
-        enum conclave_status status = operations[which].run(count);
-        print_number("upgrade", conclave_reason() && strstr(conclave_reason(), "upgrade"));
-        end_object(status);
+        end_object(operations[which].run(count));
         printf("\n");
         if (fflush(stdout) != 0) return 2;
         for (size_t i = 0; i < count; i++) {

@@ -2,13 +2,14 @@
 
 run(operation, steps) returns a dict with the fields that cases.txt names, and with these:
 
-    status     the name of a status. `false`: a condition did not hold. `unsupported`: the cluster is too old
+    status     the name of a status. `false`: a condition did not hold
     revision   of a write, or of the key's last change
     lacks      fields that this one result does not report, beside the LACKS of its class
     items      a dict for each action of a transaction, or for each key of a list or a watch (name, value)
 
 Names and values are bytes. A put or delete has its fences first, then perhaps a `version`, and then itself.
 """
+
 import importlib
 import json
 import operator
@@ -79,9 +80,7 @@ class Library:
         for part in [result, *result.get("items", [])]:
             part.update({field: bytes.fromhex(part[field][1:]) for field in ("name", "value") if field in part})
             part.update(deleted=part.get("sum"), expires=bool(part.get("deadline")), leased=bool(part.get("lease")))
-        if result["upgrade"]:
-            result["status"] = "unsupported"
-        elif result["status"] == "ok" and not result.get("succeeded", True):
+        if result["status"] == "ok" and not result.get("succeeded", True):
             result["status"] = "false"
         return result
 
@@ -104,7 +103,6 @@ class CommandLine:
         "stale_token": 5,
         "no_lease": 5,
         "mismatch": 8,
-        "unsupported": 8,
         "not_found": 10,
         "conflict": 11,
         "false": 11,
@@ -269,8 +267,7 @@ class Python:
         try:
             return {"status": "ok", **getattr(self, "run_" + operation)(steps)}
         except self.conclave.Error as error:
-            status = "unsupported" if "upgrade" in str(error) else error.status
-            return {"status": status, "version": getattr(error, "version", None)}
+            return {"status": error.status, "version": getattr(error, "version", None)}
 
 
 DRIVERS = {"c": Library, "cli": CommandLine, "python": Python}

@@ -1,4 +1,4 @@
-# One table of cases for keys and transactions, through each front end. `old` has nodes of release 0.6.0.
+# One table of cases for keys and transactions, through each front end. `old` has nodes of release 0.8.0.
 keys_driver = executable('driver', 'driver.c', dependencies: client_dep)
 test('keys_table', find_program('table.sh'), args: [meson.project_build_root(), 'new', 'open', '10'],
   env: {'TEST_DURABILITY': 'memory'}, depends: [conclaved, conclave_cli, keys_driver, python_native], suite: ['cluster', 'ci'],
@@ -7,7 +7,7 @@ foreach nodes : ['new', 'old']
   foreach kind : ['open', 'secure']
     test('keys_table_' + nodes + '_' + kind, find_program('table.sh'),
       args: [meson.project_build_root(), nodes, kind, '10', '1000', '1572864'],
-      env: {'UPGRADE_FROM': '1d3f1e13cb68', 'TEST_DURABILITY': 'memory'},
+      env: {'TEST_DURABILITY': 'memory'},
       depends: [conclaved, conclave_cli, keys_driver, python_native],
       suite: [nodes == 'new' ? 'cluster' : 'upgrade', 'release'], timeout: 900, priority: 20,
       is_parallel: nodes == 'new')

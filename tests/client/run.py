@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 r"""Runs cases.txt against the cluster of CONCLAVE_ENDPOINTS. Exit status 1 if a result is wrong.
 
-    run.py BUILD [--old] --bytes N [--drivers c,cli,python]
+    run.py BUILD --bytes N [--drivers c,cli,python]
 
 Each case begins with `case TITLE`, and has keys of its own. A line is OPERATION => RESULT:
 
@@ -15,10 +15,8 @@ VALUE    A, B or C has --bytes, and they differ only in their last byte. '' is e
 RESULT   a status and FIELD=VALUE..., and after each | the same for an action, or NAME=VALUE for a key
 
 `last` is the revision of the last write. `N*` repeats the next step or result, with its number in place of #.
-
---old says that the nodes lack feature level 13. They need not report a field that ends with ?. If the line ends with
-`old: STATUS`, or `old large: STATUS` for large values, they give this status instead, and the case ends.
 """
+
 import argparse
 import re
 import subprocess
@@ -151,7 +149,7 @@ class Case:
             return self.world.value(text)
         return {"last": self.last, "yes": True, "no": False}[text] if text.isalpha() else int(text)
 
-    def differences(self, words: list[str], got: Result, lacks: set[str], old: bool) -> Iterator[str]:
+    def differences(self, words: list[str], got: Result, lacks: set[str]) -> Iterator[str]:
         if "=" in words[0]:
             name, value = words[0].split("=")
             if (got["name"], got["value"]) != (self.name(name), self.world.value(value)):
@@ -160,38 +158,33 @@ class Case:
         if got["status"] != words[0]:
             yield f"{got['status']} instead of {words[0]}"
         for field, text in (word.split("=") for word in words[1:]):
-            may_lack = field in lacks or (old and text.endswith("?") and not got.get(field))
-            if not may_lack and got.get(field) != self.wanted(field, text.rstrip("?")):
+            if field not in lacks and got.get(field) != self.wanted(field, text):
                 yield f"{field}={str(got.get(field))[-30:]} instead of {text}"
 
-    def check(self, expected: str, got: Result, lacks: set[str], old: bool) -> list[str]:
+    def check(self, expected: str, got: Result, lacks: set[str]) -> list[str]:
         head, *rest = [part.split() for part in expected.split("|")]
         items = [
             each
             for words in rest
             for each in (repeated(words[0][:-1], words[1:]) if words[0].endswith("*") else [words])
         ]
-        found = [*self.differences(head, got, lacks, old)]
+        found = [*self.differences(head, got, lacks)]
         if len(items) != len(got.get("items", [])):
             return found + [f"{len(got.get('items', []))} items instead of {len(items)}"]
         return found + [
-            text
-            for words, item in zip(items, got.get("items", []))
-            for text in self.differences(words, item, lacks, old)
+            text for words, item in zip(items, got.get("items", [])) for text in self.differences(words, item, lacks)
         ]
 
-    def run(self, driver: Any, line: str, old: bool, large: bool) -> tuple[list[str], bool]:
-        """Returns what is wrong, and whether the case goes on."""
-        match = re.fullmatch(r"(\w+) (.*?) *=> (.*?)(?: +old( large)?: (\w+))?", line)
+    def run(self, driver: Any, line: str) -> list[str]:
+        """Returns what is wrong."""
+        match = re.fullmatch(r"(\w+) (.*?) *=> (.*)", line)
         assert match, f"this line is malformed: {line}"
-        operation, text, expected, only_large, old_status = match.groups()
+        operation, text, expected = match.groups()
         got = driver.run(operation, self.steps(operation, text.split()))
-        if old and old_status and (large or not only_large):
-            return [*self.differences([old_status], got, set(), old)], False
-        wrong = self.check(expected, got, driver.LACKS | got.get("lacks", set()), old)
+        wrong = self.check(expected, got, driver.LACKS | got.get("lacks", set()))
         if operation in ("put", "del", "txn") and got["status"] == "ok":
             self.last = got["revision"]
-        return wrong, not wrong
+        return wrong
 
 
 def run_cases(world: World, driver_name: str, options: argparse.Namespace) -> int:
@@ -201,7 +194,8 @@ def run_cases(world: World, driver_name: str, options: argparse.Namespace) -> in
         if line.startswith("case "):
             case, goes_on = Case(world, f"table/{driver_name}/{options.bytes}/{number}/".encode()), True
         elif goes_on and line and not line.startswith("#"):
-            wrong, goes_on = case.run(driver, line, options.old, options.bytes > 900)
+            wrong = case.run(driver, line)
+            goes_on = not wrong
             lines += 1
             failures += bool(wrong)
             for text in wrong[:5]:
@@ -215,7 +209,6 @@ def run_cases(world: World, driver_name: str, options: argparse.Namespace) -> in
 def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("build")
-    parser.add_argument("--old", action="store_true")
     parser.add_argument("--bytes", type=int, required=True)
     parser.add_argument("--drivers", default=",".join(DRIVERS))
     options = parser.parse_args()

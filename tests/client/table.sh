@@ -5,8 +5,7 @@
 . "$(dirname "$0")/../harness/lib.sh"
 # shellcheck disable=SC2034 # for cluster_config
 CLUSTER_SEGMENT=16MiB CLUSTER_LOG=16MiB
-old=()
-[ "$2" = new ] || { released_build "$1" && old=(--old); }
+[ "$2" = new ] || released_build "$1"
 cluster_test_prepare "$1" udp
 nodes=$BIN
 [ "$2" = new ] || nodes=$OLD
@@ -16,7 +15,7 @@ for node in 1 2 3; do
 done
 BIN=$nodes cluster_start 1 2 3
 cluster_wait_leader
-await_level 12
+await_level 14
 
 if [ "$3" = secure ]; then
     conclave role set table read,write,lock:table/ > /dev/null
@@ -25,6 +24,6 @@ if [ "$3" = secure ]; then
     export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/table.pem
 fi
 for bytes in "${@:4}"; do
-    python3 -B tests/client/run.py "$BIN" "${old[@]}" --bytes "$bytes" || die "wrong results with $bytes bytes"
+    python3 -B tests/client/run.py "$BIN" --bytes "$bytes" || die "wrong results with $bytes bytes"
 done
 cluster_test_end

@@ -268,7 +268,7 @@ class CommandLine(OneNode):
         """Its service leaves the session, and has no descriptor of conclave's. Returns conclave and three below it."""
         service = "import os; os.closerange(3, 1024); os.setsid(); print('ids', os.getpid(), flush=True); "
         service += "os.execvp('sleep', ['sleep', '600'])"
-        command = ["sh", "-c", 'echo guard $PPID; /usr/bin/python3 -Sc "$0" & wait', service]
+        command = ["sh", "-c", 'echo guard $PPID; python3 -Sc "$0" & wait', service]
         conclave = self.start(*self.cluster.command(*words, "--ttl", "1h", "--revoke-on-exit"), "--", *command)
         service = Killable(conclave.await_text(r"^ids (\d+)")[1])
         self.addCleanup(service.kill)
