@@ -5,21 +5,12 @@ CLUSTER_NODES=1 CLUSTER_SEGMENT=1MiB CLUSTER_LOG=64KiB
 # Objects have an owner only in a secure cluster. Each run makes new keys, so none are stored.
 [ "$FORMAT" -lt 5 ] || CLUSTER_SEALED=1
 . "$(dirname "${BASH_SOURCE[0]}")/../harness/lib.sh"
+. tests/formats/content.sh
 
 STORED=tests/formats/$FORMAT
 
 # Prints "FORMAT COMMIT" for each row of the table of formats in docs/internals/formats.md.
 documented_formats() { sed -nE 's/^\| ([0-9]+) \| commit ([0-9a-f]{12}).*/\1 \2/p' docs/internals/formats.md; }
-
-# Reads one command line from each line of the input, and prints {"ask": the line, "answer": its output} for each.
-answers() {
-    local line answer
-    while read -r line; do
-        # shellcheck disable=SC2086 # several arguments
-        answer=$(conclave $line -w json < /dev/null) || die "'conclave $line' has failed"
-        printf '{"ask": "%s", "answer": %s}\n' "$line" "$answer"
-    done
-}
 
 # Writes 20 values of 400 bytes. A few calls fill the log, so that the node takes a snapshot.
 put_filler() { # NUMBER: the first key

@@ -6,38 +6,18 @@
 FORMAT=$2
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$1" udp
-expected=$CLUSTER_DIR/expected.json
-# A list has the revision at which it was read, idle sessions end, and the node has another port than its writer.
-xz -dc "$STORED/content.json.xz" | jq 'del(.[].answer |
-    (select(has("prefix")) | .revision), .identities[]?.sessions, (.members[]? | select(.node == 1) | .address))' > "$expected"
+expect_content < <(xz -dc "$STORED/content.json.xz")
+expect_only 'del(.[].answer.members[]? | select(.node == 1) | .address)' # the node has another port than its writer
+# The level rises at the start. From level 8 on, the notes of an identity's leases count as its bytes.
+[ "$FORMAT" -ge 7 ] || expect_only 'del(.[].answer.identities[]? | select(.leases > 0) | .bytes)'
 
-# Answers may have new fields. Everything else must be equal.
-check_content() { # WHEN
-    json_is 'length > 0' "$expected" || die "there is nothing to compare $1"
-    jq -r '.[].ask' "$expected" | answers > "$CLUSTER_DIR/found.json"
-    jq -rs --slurpfile expected "$expected" '
-        def differences($old; $at):
-            if type == "object" and ($old | type) == "object" then
-                ($old | keys[]) as $key | .[$key] | differences($old[$key]; "\($at).\($key)")
-            elif type == "array" and ($old | type) == "array" and length == ($old | length) then
-                keys[] as $i | .[$i] | differences($old[$i]; "\($at)[\($i)]")
-            elif . == $old then empty
-            else "\($at) is \(tojson[:300]), not \($old | tojson[:300])" end;
-        ($expected[0] | keys[]) as $i | $expected[0][$i] as $old | .[$i].answer | differences($old.answer; "\($old.ask): ")
-    ' "$CLUSTER_DIR/found.json" > "$CLUSTER_DIR/differences"
-    [ ! -s "$CLUSTER_DIR/differences" ] || die "the content differs $1: $(head -n 20 "$CLUSTER_DIR/differences")"
-    say "the content is complete $1"
-}
-expect_only() { # JQ-FILTER
-    jq "$1" "$expected" > "$expected.new"
-    mv "$expected.new" "$expected"
-}
 start() { cluster_start 1 && wait_caught_up 1; }
+highest_number() { jq '[.. | objects | .token, .revision | numbers] | max' "$expected"; }
 check_locks() {
     local highest token
     expect 3 conclave lock early/lock --try -- true
     expect 3 conclave lock late/lock --try -- true
-    highest=$(jq '[.. | objects | .token, .revision | numbers] | max' "$expected")
+    highest=$(highest_number)
     token=$(conclave lock new --ttl 10m -- printenv CONCLAVE_TOKEN)
     [ "$token" -gt "$highest" ] || die "token $token follows $highest"
 }
@@ -50,15 +30,12 @@ start
 check_content "in the stored directory"
 check_locks
 
-# Learners that are down keep the feature level from rising.
+# Learners that are down keep the feature level from rising to the newest one.
 for learner in $(jq '.[].answer.members[]? | select(.node != 1) | .node' "$expected"); do
     conclave member remove "$learner" --wait 90s > /dev/null
 done
 expect_only 'map(select(.ask != "member list"))'
-# From level 8 on, the notes of an identity's leases count as its bytes.
-[ "$FORMAT" -ge 7 ] || expect_only 'del(.[].answer.identities[]? | select(.leases > 0) | .bytes)'
-newest_level=$(jq -s 'map(.level) | max' tests/formats/*/origin.json)
-await_level "$newest_level"
+eventually "the newest feature level" has_newest_level
 
 conclave put new/key written > /dev/null
 cluster_kill 1
@@ -75,15 +52,19 @@ cluster_stop 1
 start
 check_content "with a snapshot of this source tree"
 
-if [ "$FORMAT" -ge 3 ]; then
+backups=()
+[ "$FORMAT" -lt 3 ] || backups=("$STORED"/backup*.xz)
+for backup in "${backups[@]}"; do
     cluster_stop 1
     rm -r "$CLUSTER_DIR/data1"
-    xz -dc "$STORED/backup.xz" > "$CLUSTER_DIR/backup"
-    expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini"
+    xz -dc "$backup" > "$CLUSTER_DIR/backup"
+    options=()
+    [[ $backup != *-without-leader.xz ]] || options=(--accept-outdated --above "$(highest_number)")
+    expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini" "${options[@]}"
     start
     # A restore gives the leases new numbers, so that the old holders cannot renew them.
     expect_only 'del(.. | .lease? | numbers)'
-    check_content "in the restored backup"
+    check_content "in the restored ${backup##*/}"
     check_locks
-fi
+done
 cluster_test_end

@@ -173,10 +173,7 @@ eventually "the end of short leases" has_only_long_leases
 
 result=$CLUSTER_DIR/result
 mkdir "$result"
-# These fields change with time.
-questions | answers | jq -s 'del(.. | .since_ms?, .remaining_ms?, .behind?, .state?, .waits_for?,
-    (objects | select(has("version")) | .ttl_ms))' |
-    xz -9 > "$result/content.json.xz"
+questions | lasting_answers | xz -9 > "$result/content.json.xz"
 jq -n --arg commit "$commit" --argjson level "$(node_says level)" '{commit: $commit, level: $level}' > "$result/origin.json"
 cluster_kill 1
 tar c -C "$CLUSTER_DIR/data1" --sort=name --owner=0 --group=0 --numeric-owner . | xz -9 > "$result/data.tar.xz"
