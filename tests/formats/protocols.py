@@ -95,18 +95,22 @@ def write(folder):
     subprocess.run(["tar", "cJf", STORED / "data.tar.xz", "-C", folder, *anonymous, "data"], check=True)
 
 
+def compare_and_change(nodes, entries, expected):
+    for kind, found in content(nodes, entries).items():
+        assert found == expected[kind], f"the {kind} differ:\n{found}\n{expected[kind]}"
+    assert nodes("create", "/queue/item", b"", zk.OPEN, zk.SEQUENTIAL) == "/queue/item0000000003"
+    assert not entries.put("held", acquire=entries.session())
+    for session in expected["sessions"]:
+        entries.destroy(session["ID"])
+    assert entries.get("ephemeral") is None and "Session" not in entries.get("held")
+
+
 def check(folder):
     subprocess.run(["tar", "xJf", STORED / "data.tar.xz", "-C", folder, "--no-same-owner"], check=True)
     expected = json.loads(lzma.decompress((STORED / "content.json.xz").read_bytes()))
     id, password = json.loads((STORED / "origin.json").read_text())["session"]
     with clients(folder, zk.Session(id, bytes.fromhex(password))) as (nodes, entries):
-        for kind, found in content(nodes, entries).items():
-            assert found == expected[kind], f"the {kind} differ:\n{found}\n{expected[kind]}"
-        assert nodes("create", "/queue/item", b"", zk.OPEN, zk.SEQUENTIAL) == "/queue/item0000000003"
-        assert not entries.put("held", acquire=entries.session())
-        for session in expected["sessions"]:
-            entries.destroy(session["ID"])
-        assert entries.get("ephemeral") is None and "Session" not in entries.get("held")
+        compare_and_change(nodes, entries, expected)
 
 
 if __name__ == "__main__":
