@@ -1,7 +1,5 @@
 #!/usr/bin/env bash
-# old_nodes.sh BUILD: the promises that the library also keeps with nodes of 0.7.0.
-# shellcheck disable=SC2034 # for lib.sh
-UPGRADE_FROM=9ae3a60e4fcf
+# old_nodes.sh BUILD: the library also keeps its promises with nodes of the last release.
 . "$(dirname "$0")/../harness/lib.sh"
 
 released_build "$1"

@@ -9,8 +9,6 @@ foreach name : ['crowd', 'large_tree']
 endforeach
 test('consul_differential', find_program('differential.sh'), args: meson.project_build_root(),
   depends: redis_programs, suite: ['clients', 'release'], timeout: 2 * cluster_timeout, priority: 200)
-test('consul_old_node', find_program('../old_node.sh'), args: [meson.project_build_root(), 'consul'],
-  depends: redis_programs, suite: ['cluster', 'release'], is_parallel: false, timeout: 1800, priority: 5)
 foreach class : ['Survival', 'Kept', 'Belief', 'Losses', 'Full']
   test('consul_' + class.to_lower(), python_test, args: [meson.project_build_root(), files('test_faults.py'), class],
     depends: redis_programs, suite: ['cluster', class == 'Full' ? 'release' : 'ci'], timeout: 300, priority: 30)

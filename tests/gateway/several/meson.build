@@ -33,11 +33,8 @@ test('service_lease_owners', find_program('lease_owners.sh'), args: meson.projec
   suite: ['cluster', 'release'], timeout: cluster_timeout)
 test('service_internal_keys', find_program('internal_keys.sh'), args: meson.project_build_root(),
   depends: redis_programs + [hide], suite: ['cluster', 'ci'], timeout: cluster_timeout)
-foreach name, how : {'releases': ['1d3f1e13cb68', 'OldNodes'], 'old_gateways': ['9ae3a60e4fcf', 'OldGateways']}
-  test('service_' + name, find_program('../../harness/own_network.sh'),
-    args: [files('releases.sh'), meson.project_build_root(), how],
-    depends: redis_programs, suite: ['upgrade', 'release'], timeout: 900, is_parallel: false)
-endforeach
+test('service_releases', find_program('../../harness/own_network.sh'), args: [files('releases.sh'), meson.project_build_root()],
+  depends: redis_programs, suite: ['upgrade', 'release'], timeout: 900, is_parallel: false)
 # They are here because they need hide.
 foreach name, tier : {'sequences': 'ci', 'costs': 'release'}
   test('zookeeper_' + name, python_test, args: [meson.project_build_root(), files('../zookeeper/test_' + name + '.py')],

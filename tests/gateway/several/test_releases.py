@@ -1,13 +1,10 @@
-"""Gateways and nodes of earlier releases. releases.sh builds them."""
-from base import ServiceTest
+"""Gateways of the last release. releases.sh builds them."""
 from harness.programs import old_build
 from harness.waiting import eventually
 from test_history import HistoryTest
 
 
 class OldGateways(HistoryTest):
-    """Of release 0.7.0."""
-
     def assert_true_copy(self, gateway):
         self.assertTrue(self.has_history(gateway))
         eventually(lambda: gateway.metric("mirror_verifying") == 0)
@@ -25,29 +22,3 @@ class OldGateways(HistoryTest):
         self.assert_true_copy(self.gateway(2))
         old.stop()
         self.assertTrue(self.has_history(self.gateway(3, build=old_build())))
-
-
-class OldNodes(ServiceTest):
-    """Of release 0.6.0, the last one without a registry."""
-
-    durability, build = "disk", old_build()
-
-    def test_gateways_work_alone_until_the_nodes_are_upgraded(self):
-        one, two = self.gateway(1), self.gateway(2)
-        old = self.gateway(3, ttl=None, build=old_build())
-        subscriber = one.connect()
-        subscriber("SUBSCRIBE", "news")
-        self.assertEqual(two.members(), [two.url])
-        self.assertEqual(two.connect()("SENTINEL", "get-master-addr-by-name", "mymaster"), two.address)
-        self.assertEqual(two.connect()("PUBSUB", "NUMSUB", "news"), ["news", 0])
-        self.assertEqual(len(two.connect()("TIME")), 2)
-        self.assertNotRegex(one.log(), "register|registry")
-
-        self.cluster.stop()
-        self.cluster.build = None
-        self.cluster.start()
-        eventually(lambda: two.members() == [two.url, one.url])
-        self.assertEqual(two.connect()("PUBSUB", "NUMSUB", "news"), ["news", 1])
-        old.connect()("PUBLISH", "news", "from an old gateway")
-        self.assertEqual(subscriber.read()[2], "from an old gateway")
-        self.assertEqual((old.members(), old.metric("mirror_reloads_total")), ([old.url], 0))

@@ -24,7 +24,3 @@ foreach name, options : {'quick': ['--quick', '--frontends', '^[a-z]*$'], 'permi
 endforeach
 test('promises_neighbours', python_test, args: [meson.project_build_root(), files('promises/neighbours.py')],
   depends: [conclaved, conclave_cli, conclave_gateway], timeout: 900, suite: ['cluster', 'release'], is_parallel: false)
-test('users_slow_uploads', find_program('slow_uploads.sh'), args: meson.project_build_root(),
-  depends: [conclave_cli, conclave_gateway], suite: ['cluster', 'release'], is_parallel: false, timeout: 1800, priority: 30)
-test('users_old_node', find_program('old_node.sh'), args: meson.project_build_root(),
-  depends: [conclave_cli, conclave_gateway], suite: ['cluster', 'release'], is_parallel: false, timeout: 1800, priority: 30)

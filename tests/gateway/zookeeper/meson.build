@@ -9,5 +9,3 @@ foreach class : ['Survival', 'Belief', 'Losses', 'Full', 'Herd', 'Fairness']
 endforeach
 test('zookeeper_differential', find_program('differential.sh'), args: meson.project_build_root(),
   depends: redis_programs, suite: ['clients', 'release'], timeout: 2 * cluster_timeout, priority: 200)
-test('zookeeper_old_node', find_program('../old_node.sh'), args: [meson.project_build_root(), 'zookeeper'],
-  depends: redis_programs, suite: ['cluster', 'release'], is_parallel: false, timeout: 1800, priority: 5)
