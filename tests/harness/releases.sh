@@ -1,11 +1,11 @@
 # Builds the programs of a released commit from the repository's history; a part of lib.sh.
 # shellcheck shell=bash disable=SC2034 # the tests read these variables
 
-# Data directories, nodes and clients of these commits must always work with the current ones. Each has its
-# feature level. UPGRADE_FROM chooses one.
-declare -A RELEASES=([d195fb6e975a]=0 [abd53bb4f37a]=6 [7792acd1ad66]=7 [e8ad88e97fcb]=8 [48722f681788]=9 [9543c37f7139]=10
-    [e7adfa01f569]=11 [3b3b8ba8c194]=12 [1d3f1e13cb68]=12 [9ae3a60e4fcf]=13)
-RELEASED=${UPGRADE_FROM:-1d3f1e13cb68}
+# The commits that tests build, with their feature levels. UPGRADE_FROM chooses one. A rolling upgrade leads from 0.8.0.
+# Release 0.7.0 is only here to show that a node refuses to start beside it.
+declare -A RELEASES=([9ae3a60e4fcf]=13 [2eb00c15f357]=14)
+RELEASED=${UPGRADE_FROM:-2eb00c15f357}
+RELEASED_LEVEL=${RELEASES[$RELEASED]:-}
 
 needs_released_commit() {
     git cat-file -e "$RELEASED^{commit}" 2> /dev/null || skip "this repository does not contain commit $RELEASED"
