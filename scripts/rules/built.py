@@ -12,6 +12,7 @@ PURE = r"mem(cpy|set|cmp|move)|strcmp|__mem(cpy|set|move)_chk|__assert_fail|__st
 # docs/internals/verification.md describes the suites. `threads` and `split` are for tests/sanitized.ini.
 SUITES = """unit sim exhaustive fuzz capacity transcript cluster trial clients upgrade python conformance install
     instructions manual dissector scripts threads split ci release""".split()
+FIRST_ROLLING_UPGRADE = 0, 8, 0
 BUILD_FIRST = "build first (./scripts/test)"
 
 
@@ -38,8 +39,9 @@ def purity(tree):
 
 
 def upgrades(tree):
-    """Each release of docs/versions.md has a rolling upgrade, and that from the newest one runs in CI."""
-    commits = re.findall(r"^\|.*\bcommit `?([0-9a-f]{12})\b", tree.text("docs/versions.md"), re.M)
+    """Each release of docs/versions.md from 0.8.0 on has a rolling upgrade, and that from the newest one runs in CI."""
+    rows = re.findall(r"^\| ([\d.]+) .*\bcommit `?([0-9a-f]{12})\b", tree.text("docs/versions.md"), re.M)
+    commits = [commit for release, commit in rows if tuple(map(int, release.split("."))) >= FIRST_ROLLING_UPGRADE]
     tests = selection.read_tests(tree.build, tree.root)
     tests = [test for test in tests if any(word.endswith("/rolling.sh") for word in test.meson["cmd"])]
     if not commits or not tests:

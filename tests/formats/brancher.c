@@ -1,6 +1,5 @@
-// Sends the requests of the feature levels 13 and 14 as they are, without the library's fall-backs.
+// Sends the requests of the feature levels 13 and 14 as they are.
 //
-//     brancher refused       each of them must be refused before the log
 //     brancher begin KEY     takes this large key with a commit, and leaves all that such commits
 //                            can leave: a retired value, stored results, an outcome, and new steps.
 //                            Prints the id of the results
@@ -37,34 +36,6 @@ static void expect(uint16_t status, struct engine_call call) {
     (void)fprintf(stderr, "operation %u has the status %u and the index %" PRIu64 "\n", call.op,
                   result.status, result.index);
     exit(1);
-}
-
-static void be_refused(void) {
-    const struct {
-        struct wire_txn txn;
-        struct wire_compare compare;
-        char name[8];
-    } txn = {{.compares = 1}, {WIRE_COMPARE_EXCLUSIVE, .name_length = 1, .number = 1}, "a"};
-    const struct engine_call calls[] = {
-        {.op = WIRE_OP_COMMIT},
-        {.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_RESULTS},
-        {.op = WIRE_OP_COMMIT, .mode = WIRE_COMMIT_PINNED},
-        {.op = WIRE_OP_UPLOAD, .mode = WIRE_UPLOAD_UNPIN, .upload = 1},
-        {.op = WIRE_OP_COMMIT, .upload = 1, .count = 2},
-        {.op = WIRE_OP_LEASE_GRANT, .mode = WIRE_LEASE_PAUSABLE, .ttl_ms = 1000},
-        {.op = WIRE_OP_LEASE_KEEPALIVE, .mode = WIRE_LEASE_PAUSABLE, .lease = 1},
-        {.op = WIRE_OP_TXN, .value = &txn, .value_length = sizeof txn},
-        {.op = WIRE_OP_READ_RESULTS, .upload = 1},
-        {.op = WIRE_OP_UPLOAD,
-         .mode = WIRE_UPLOAD_OPERAND,
-         .upload = 1,
-         .total = 1,
-         .name = "a",
-         .name_length = 1,
-         .value = "x",
-         .value_length = 1}};
-    add_step((struct wire_step){WIRE_GUARD_EXCLUSIVE, .number = 1});
-    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) expect(WIRE_BAD_REQUEST, calls[i]);
 }
 
 static void begin(void) {
@@ -125,7 +96,6 @@ int main(int argc, char **argv) {
                                        .timeout_ms = 30000};
     if (argc < 2 || argc > 4 || conclave_open(&options, &c, NULL) != CONCLAVE_OK) return 2;
     key = argc > 2 ? argv[2] : "a";
-    if (strcmp(argv[1], "refused") == 0) be_refused();
     if (strcmp(argv[1], "pausable") == 0)
         expect(WIRE_OK, (struct engine_call){.op = WIRE_OP_LEASE_GRANT,
                                              .mode = WIRE_LEASE_PAUSABLE,

@@ -15,8 +15,8 @@ foreach name, class : {'open': 'Open', 'secure': 'SecureWithGroups', 'bft': 'Byz
 endforeach
 test('python_promises_old_nodes', find_program('old_nodes.sh'), args: meson.project_build_root(), depends: python_needs,
   suite: ['python', 'ci'], is_parallel: false, timeout: 900, priority: 10)
-# The tests of release 0.6.0, unchanged, with the present package.
-test('python_of_0_6_0', python_run, args: [meson.project_build_root(), '--from', '1d3f1e13'], depends: python_needs,
+# The tests of the last release, unchanged, with the present package.
+test('python_released', python_run, args: [meson.project_build_root(), '--from', last_release], depends: python_needs,
   suite: ['python', 'release'], timeout: 600, priority: 100)
 test('pip', find_program('pip.sh'), args: meson.project_build_root(), depends: [conclave_cli, conclaved], suite: ['install', 'ci'],
   is_parallel: false, timeout: 400, priority: 50)

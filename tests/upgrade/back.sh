@@ -11,9 +11,6 @@ cluster_wait_leader
 ledger_start
 for node in 1 2; do replace_node "$node" new; done
 many_operations "$NEW" there
-# Nodes below level 5 know no notes, so the client must do without.
-if [ "${RELEASES[$RELEASED]}" -lt 5 ]; then shown='claim=[0-9]*$'; else shown=' note=text'; fi
-conclave lock noted --note text -- "$NEW/client/conclave" holders noted | grep -q "$shown" || die "a lock with a note failed"
 lossy_clients "$NEW"
 say "two of three nodes run the new release, feature levels $(levels); now both return to the old one"
 for node in 2 1; do replace_node "$node" old; done

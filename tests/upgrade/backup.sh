@@ -1,34 +1,29 @@
 #!/usr/bin/env bash
-# The requests of levels 13 and 14 are refused before the log until the level has risen. After that, `snapshot save` of the
-# released commit still works, and its backup has everything. A node of that commit still refuses the data.
+# `snapshot save` of the released commit works with nodes of this source tree, and its backup has everything. The
+# release refuses the data of the new level. In the Byzantine mode, a client works during the upgrade.
 #
 #   tests/upgrade/backup.sh BUILD raft|bft
 # shellcheck disable=SC2034 # for cluster_init
 if [ "$2" = bft ]; then export CLUSTER_BFT=1; else CLUSTER_NODES=1; fi
 . "$(dirname "$0")/lib.sh"
-upgrade_prepare "$1"
+upgrade_prepare "$1" tests/cluster/canary
 mapfile -t nodes < <(seq "$CLUSTER_NODES")
 backup=$CLUSTER_DIR/backup
 brancher() { in_net "$NEW/tests/formats/brancher" "$@"; }
-restore() { # old|new
-    local build=$NEW
-    [ "$1" = new ] || build=$OLD
+restore() {
     cluster_stop "${nodes[@]}"
     rm -r "$CLUSTER_DIR"/data?
-    BIN=$build expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini"
-    BIN=$build cluster_start "${nodes[@]}"
+    expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini"
+    cluster_start "${nodes[@]}"
 }
 
 old_start "${nodes[@]}"
 conclave put early 1 > /dev/null
-expect 0 brancher refused
-ends_with 8 'release cannot save' conclave snapshot save "$backup" --without-leader || die "$(cat "$CLUSTER_DIR/said")"
+expect 0 conclave snapshot save "$backup"
+[ "$2" = raft ] || canaries_add "$OLD" load
 [ "$2" = bft ] || ends_with 0 'nodes run an older release' conclave upgrade confirm || die "$(cat "$CLUSTER_DIR/said")"
 [ "$2" = bft ] || expect 0 conclave upgrade hold "$CLUSTER_DIR/data1"
-for node in "${nodes[@]}"; do
-    replace_node "$node" new
-    [ "$node" = 4 ] || expect 0 brancher refused
-done
+for node in "${nodes[@]}"; do replace_node "$node" new; done
 if [ "$2" = raft ]; then
     say "a snapshot whose parts have different levels"
     put_many 1000 1000
@@ -39,10 +34,11 @@ if [ "$2" = raft ]; then
     expect 0 conclave upgrade confirm
 fi
 eventually "the new feature level" level_has_risen
+[ "$2" = raft ] || canaries_stop
 level=$(status_field 1 level)
 expect 0 conclave snapshot save "$backup"
 
-say "the released command saves what only the new level has"
+say "the released command saves everything"
 expect 0 brancher pausable
 [ "$2" = bft ] || expect 0 conclave member rank 1 1
 conclave put taken "$(seq -s, 1000)" > /dev/null
@@ -52,19 +48,18 @@ pinned=$(brancher pin pinned)
 expect 0 old_conclave snapshot save "$backup"
 [ "$2" = bft ] || counter_above 1 node.snapshot_deltas 1 || die "the snapshot has too few parts"
 [ "$(conclave snapshot inspect "$backup" -w json | jq '.groups[0].level')" = "$level" ] || die "the level is lost"
-restore new
+restore
 expect 0 brancher finish taken "$results"
 expect 0 brancher unpin pinned "$pinned"
 [ "$(conclave get taken) $(conclave get early)" = '42 1' ] || die "the restored cluster has other keys"
-[ "$(conclave lease list -w json | jq '.leases | length')" = 1 ] || die "the pausable lease is lost"
+conclave lease list -w json | json_is 'any(.leases[]; .ttl_ms == 3600000)' || die "the pausable lease is lost"
 expect 0 old_conclave snapshot save "$backup.later" # the new leader has noted an outage
 if [ "$2" = bft ]; then cluster_test_end && exit; fi
 
-say "the released command does not restore a backup that may be outdated"
-expect 0 conclave snapshot save "$backup.outdated" --without-leader
+say "the released command does not restore what it has saved of a later level"
 sed 's|/data1|/unused|' "$CLUSTER_DIR/node1.ini" > "$CLUSTER_DIR/unused.ini"
-ends_with 14 'written by a later release' \
-    old_conclave snapshot restore "$backup.outdated" --config "$CLUSTER_DIR/unused.ini" || die "$(cat "$CLUSTER_DIR/said")"
+ends_with 1 'later release' old_conclave snapshot restore "$backup" --config "$CLUSTER_DIR/unused.ini" ||
+    die "$(cat "$CLUSTER_DIR/said")"
 [ ! -e "$CLUSTER_DIR/unused/hard-state" ] || die "it has restored something"
 
 say "a node of the released commit refuses the new snapshot"
@@ -72,13 +67,6 @@ cluster_stop 1
 old_start 1
 logs 1 'this release is too old'
 cluster_discard 1
-
-say "the released command restores its own backup, at its own level"
-restore old
-[ "$(conclave get early)" = 1 ] || die "the key is gone"
-expect 0 conclave upgrade hold "$CLUSTER_DIR/data1"
-replace_node 1 new
-! level_has_risen || die "the new release has taken the level from the backup"
 
 say "a file of a later version"
 python3 - "$backup" << 'PYTHON'

@@ -1,61 +1,67 @@
 #!/usr/bin/env bash
-# Clients of the released commit work with a cluster of this source tree. The transcripts and example programs of that
-# commit must give the same results as before. The example programs must also work with the libconclave.so of this
-# source tree.
+# The command line of the released commit works with nodes of this source tree, and this command line with its nodes.
+# Each must give the results of its own transcripts. The release's compiled examples work with both libraries.
 #
 #   tests/upgrade/clients.sh BUILD
 . "$(dirname "$0")/lib.sh"
-released_build "$1" client/libconclave.so.0.1.0
+released_build "$1" client/libconclave.so.0.8.0
 NEW=$(cd "$1" && pwd)
-source=$OLD.source
-programs=$(mktemp -d "$NEW/clients.XXXXXX")
-remove_programs() { rm -rf "$programs"; }
-at_exit remove_programs
+work=$(mktemp -d "$NEW/clients.XXXXXX")
+remove_work() { rm -rf "$work"; }
+at_exit remove_work
 
-# The transcripts start their cluster with `conclave dev`. This script makes that the new one, and uses the old
-# program for everything else.
-cat > "$programs/conclave" << SCRIPT
-#!/bin/sh
-[ "\$1" != dev ] || exec $NEW/client/conclave "\$@" --etcd-port 0
-exec $OLD/client/conclave "\$@"
-SCRIPT
-chmod +x "$programs/conclave"
-for example in "$source"/examples/*.c; do
-    [[ $example != */dpdk_* ]] || continue # it needs another library, and no transcript runs it
-    ${CC:-cc} -o "$programs/$(basename "$example" .c)" "$example" -I "$source/include" -L "$OLD/client" -lconclave
-done
-
-# This transcript contains a message of `conclave dev`, which may have changed.
-sed 's/^\(ready: .*\); the others have leaders too$/\1;<:*>/' "$source/tests/transcript/groups.txt" > "$programs/groups.txt"
-
-# Upper limits on time say nothing about compatibility, and a busy machine exceeds them.
-for name in lock queue lease shared force elect keys txn watch; do
-    sed '/^? <took> <=\? /d' "$source/tests/transcript/$name.txt" > "$programs/$name.txt"
-done
-
-run_transcript() { # FILE BUILD-OF-LIBRARY
-    LD_LIBRARY_PATH=$2/client python3 "$source/tests/transcript/run.py" "$programs/conclave" "$1" \
-        > "$programs/$(basename "$1")-$(basename "$2").log" 2>&1
+# The transcripts start their cluster with `conclave dev`, so that subcommand comes from the build of the nodes.
+combine() { # NAME BUILD-OF-CLIENTS BUILD-OF-NODES
+    mkdir "$work/$1"
+    printf '#!/bin/bash\n[ "$1" != dev ] || exec %q "$@"\nexec %q "$@"\n' {"$3","$2"}/client/conclave > "$work/$1/conclave"
+    chmod +x "$work/$1/conclave"
 }
-declare -A running
-start_transcript() { # as above
-    run_transcript "$@" &
-    running["$(basename "$1") with the library of $(basename "$2")"]=$!
+
+declare -A RUNNING
+start_transcript() { # LABEL SOURCE-TREE CONCLAVE FILE
+    python3 "$2/tests/cli/run.py" "$3" "$4" > "$work/$1.log" 2>&1 &
+    RUNNING[$1]=$!
 }
 finish_transcripts() {
-    local name failed=0
-    for name in "${!running[@]}"; do
-        if wait "${running[$name]}"; then say "same results: $name"; else failed=1 && say "DIFFERENT RESULTS: $name"; fi
+    local label failed=()
+    for label in "${!RUNNING[@]}"; do
+        if wait "${RUNNING[$label]}"; then say "same results: $label"; else failed+=("$work/$label.log"); fi
     done
-    running=()
-    [ $failed = 0 ] || die "$(tail -n 40 "$programs"/*.log)"
+    RUNNING=()
+    [ ${#failed[@]} = 0 ] || die "$(tail -v -n 40 "${failed[@]}")"
+}
+check_command_line() { # NAME SOURCE-TREE
+    local name
+    for name in lock queue lease shared force elect keys txn watch groups; do
+        # Upper limits on time say nothing about compatibility, and a busy machine exceeds them.
+        sed '/^? <took> <=\? /d' "$2/tests/cli/$name.txt" > "$work/$1/$name.txt"
+        start_transcript "$1-$name" "$2" "$work/$1/conclave" "$work/$1/$name.txt"
+        [ ${#RUNNING[@]} != 5 ] || finish_transcripts
+    done
+    finish_transcripts
+}
+check_examples() { # NAME BUILD-OF-LIBRARY
+    local page
+    local -x LD_LIBRARY_PATH=$2/client TRANSCRIPT_PROGRAMS=$work/examples PATH=$work/examples:$PATH
+    [[ $(ldd "$work/examples/first_lock") == *"=> $2/client/libconclave.so"* ]] || die "the examples use another library"
+    for page in guides/c guides/recipes reference/recipes; do
+        start_transcript "$1-${page/\//-}" "$OLD.source" "$NEW/client/conclave" "$OLD.source/docs/$page.md"
+    done
+    finish_transcripts
 }
 
-for name in lock queue lease shared force; do start_transcript "$programs/$name.txt" "$OLD"; done
-finish_transcripts
-for name in elect keys txn watch; do start_transcript "$programs/$name.txt" "$OLD"; done
-start_transcript "$programs/groups.txt" "$OLD"
-finish_transcripts
-for library in "$OLD" "$NEW"; do start_transcript "$source/docs/recipes.md" "$library"; done
-finish_transcripts
+combine old-clients "$OLD" "$NEW"
+check_command_line old-clients "$OLD.source"
+combine old-nodes "$NEW" "$OLD"
+check_command_line old-nodes "$PWD"
+
+# With `-z now`, a program does not start if the library lacks one of its functions.
+mkdir "$work/examples"
+for example in "$OLD.source"/examples/*.c; do
+    [[ $example != */dpdk_* ]] || continue # it needs another library, and no transcript runs it
+    ${CC:-cc} -D_GNU_SOURCE -o "$work/examples/$(basename "$example" .c)" "$example" -I "$OLD.source/include" \
+        -pthread -L "$OLD/client" -lconclave -Wl,-z,now
+done
+check_examples old-library "$OLD"
+check_examples new-library "$NEW"
 say "passed"

@@ -1,20 +1,18 @@
 #!/usr/bin/env bash
 # A secure cluster with two gateways is upgraded with its feature level held, goes back, and is upgraded for good. All
-# files are from the released commit. Meanwhile clients of etcd and Redis write, watch, and hold a lock.
+# files are from the released commit. Meanwhile clients of all four protocols write, watch, and hold a lock. So do
+# clients of that release in six languages (load.py and canary.c).
 #
-#   tests/upgrade/gateways.sh BUILD [all]
-#
-# With `all`, which needs release 0.7.0, so do clients of ZooKeeper and Consul, and clients of that release in six
-# languages (load.py and canary.c).
+#   tests/upgrade/gateways.sh BUILD
 . "$(dirname "$0")/lib.sh"
 needs_gateways "$1"
 umask 077
-LOAD=$PWD/tests/upgrade/load.py ALL=${2:-} LANGUAGES=() OTHERS=()
-[ -z "$ALL" ] || LANGUAGES=(python cpp rust java go) OTHERS=(zookeeper consul "${LANGUAGES[@]}")
-upgrade_prepare "$1" gateway/program/conclave-gateway ${ALL:+"$OLD_CANARY" python/_conclave.so client/libconclave.so.0.7.0}
+LOAD=$PWD/tests/upgrade/load.py LANGUAGES=(python cpp rust java go)
+OTHERS=(zookeeper consul "${LANGUAGES[@]}")
+upgrade_prepare "$1" gateway/program/conclave-gateway tests/cluster/canary python/_conclave.so client/libconclave.so.0.8.0
 declare -A DRIVERS
 for language in "${LANGUAGES[@]}"; do
-    DRIVERS[$language]=$(with_outer_network "$OLD.source/tests/conformance/$language/driver.sh" "$OLD" | tail -n 1) ||
+    DRIVERS[$language]=$(with_outer_network "$OLD.source/tests/bindings/$language/driver.sh" "$OLD" | tail -n 1) ||
         { [ $? = 77 ] && skip "${DRIVERS[$language]#SKIPPED: }"; } || die "the driver for $language could not be built"
 done
 cluster_secure "$OLD"
@@ -34,7 +32,7 @@ make_files() {
             "[mirror]\ndata_dir = $PWD/mirror$number" "[etcd]\nlisten = 127.0.0.$number:2379" \
             "[redis]\nlisten = 127.0.0.$number:6379" \
             "[tls]\ncertificate = listener.crt\nkey = listener.key\nclient_authority = clients.crt" \
-            ${ALL:+"[zookeeper]\nlisten = 127.0.0.$number:2181" "[consul]\nlisten = 127.0.0.$number:8501"} > gateway$number.ini
+            "[zookeeper]\nlisten = 127.0.0.$number:2181" "[consul]\nlisten = 127.0.0.$number:8501" > gateway$number.ini
     done
 }
 start_gateway() { BIN=$2 gateway_start "$1" --config "gateway$1.ini"; } # NUMBER BUILD
@@ -108,19 +106,19 @@ start_in_net env etcdctl "${ETCD[@]}" lock held > holder
 BACKGROUND+=($!)
 eventually "the lock" [ -s holder ]
 [ "$(redis 1 SET held me NX PX 3600000)" = OK ] || die "Redis' lock is not free"
-[ -z "$ALL" ] || others_start
+others_start
 load_goes_on
 
 say "nodes and gateways are upgraded, and the level is held"
 for node in 1 2 3; do expect 0 conclave upgrade hold "$(data_dir $node)"; done
 replace_nodes new
 replace_gateways "$NEW"
-eventually "the held level" nodes_show ".holds and .level == ${RELEASES[$RELEASED]} and .supports > .level"
+eventually "the held level" nodes_show ".holds and .level == $RELEASED_LEVEL and .supports > .level"
 
 say "gateways and nodes go back"
 replace_gateways "$OLD"
 replace_nodes old
-eventually "the old release" nodes_show ".supports == ${RELEASES[$RELEASED]}"
+eventually "the old release" nodes_show ".supports == $RELEASED_LEVEL"
 
 say "the nodes are upgraded for good, and then the gateways"
 replace_nodes new
@@ -129,10 +127,10 @@ eventually "the new level" level_has_risen
 load_goes_on
 replace_gateways "$NEW"
 
-[ -z "$ALL" ] || sleep $((2 * TTL_S + 1)) # only leases that are still renewed outlast this
+sleep $((2 * TTL_S + 1)) # only leases that are still renewed outlast this
 touch enough
 wait "${BACKGROUND[@]:0:2}"
-[ -z "$ALL" ] || others_end
+others_end
 for number in 1 2; do
     long_timeout_etcdctl --endpoints https://127.0.0.$number:2379 "${ETCD[@]:2}" get --prefix load/ --keys-only > stored
     lacks_none etcd stored || die "gateway $number lacks keys of etcd"

@@ -7,21 +7,15 @@
 # shellcheck disable=SC2034 # read by cluster_config
 [ "$2" != open ] || CLUSTER_GROUPS=2
 . "$(dirname "$0")/lib.sh"
-upgrade_prepare "$1" "$OLD_CANARY"
+upgrade_prepare "$1" tests/cluster/canary
 case $2 in
 open) ;;
 certificates) cluster_secure "$OLD" ;;
 pre-shared) cluster_secure "$OLD" --pre-shared ;;
 *) die "the variant is open, certificates or pre-shared, not '$2'" ;;
 esac
-HELD=${RELEASES[$RELEASED]}
-VERSION=$(conclave --version | cut -d ' ' -f 2)
+HELD=$RELEASED_LEVEL
 
-lead() { eventually "node $1 to lead" ends_with 0 '' conclave member lead "$1"; }
-level_stays() {
-    sleep 1.5 # without a hold, it rises in less than half of this time
-    eventually "level $HELD on all nodes" nodes_show ".level == $HELD"
-}
 old_release_reads_backup() {
     expect 0 conclave snapshot save "$CLUSTER_DIR/backup"
     ends_with 0 " level=$HELD" old_conclave snapshot inspect "$CLUSTER_DIR/backup" ||
@@ -46,14 +40,12 @@ for leader in 1 2; do
     old_release_reads_backup
 done
 for node in 2 3; do replace_node $node new; done
-eventually "all nodes to hold" nodes_show ".holds and .version == \"$VERSION\" and .supports > $HELD"
+eventually "all nodes to hold" nodes_show ".holds and .supports > $HELD"
 many_operations "$NEW" held
 for node in 1 2 3; do takes_snapshots $node; done
-level_stays
+level_stays "$HELD"
 old_release_reads_backup
 grep -q "holds the feature level at $HELD" "$CLUSTER_DIR/node1.log" || die "the log does not mention the hold"
-
-ends_with 8 'higher feature level' conclave member rank 1 1 || die "a rank was not refused"
 
 say "node 3 goes back, and needs a snapshot from a new leader"
 cluster_stop 3
@@ -72,7 +64,7 @@ cluster_kill 2
 old_start 2
 wait_caught_up 2
 replace_node 1 old
-eventually "the old release on all nodes" nodes_show ".version == \"0.1.0\" and .level == $HELD"
+eventually "the old release on all nodes" nodes_show ".supports == $HELD and .level == $HELD"
 many_operations "$OLD" back
 compare_states
 lacks -E ' (error|warning) .*(damage|copied|restored|moved)' "$CLUSTER_DIR"/node*.log || die "a node has distrusted its files"
@@ -81,22 +73,20 @@ say "all nodes are upgraded again, and only a follower holds the level"
 rm "$(data_dir 1)/hold-level" "$(data_dir 2)/hold-level"
 for node in 3 2 1; do replace_node $node new; done
 lead 1
-level_stays
+level_stays "$HELD"
 nodes_show '.holds == (.node == 3)' || die "the wrong nodes hold: $(conclave upgrade status)"
 
 say "the only node that holds goes back so quickly that its last answer still counts"
 cluster_kill 3
 old_start 3
-level_stays
+level_stays "$HELD"
 replace_node 3 new
 
 say "the upgrade is confirmed"
 expect 0 conclave upgrade confirm
 eventually "the new feature level" nodes_show '.level == .supports and (.holds | not)'
 expect 0 conclave upgrade confirm
-expect 0 conclave member rank 2 1
-ends_with 1 'later release' old_conclave snapshot save "$CLUSTER_DIR/later" ||
-    die "a command before 0.6.0 has not refused the new level: $(cat "$CLUSTER_DIR/said")"
+expect 0 old_conclave snapshot save "$CLUSTER_DIR/later"
 many_operations "$NEW" confirmed
 compare_states
 

@@ -4,9 +4,6 @@
 CLUSTER_SEGMENT=4MiB CLUSTER_LOG=512KiB
 . "$(dirname "${BASH_SOURCE[0]}")/../harness/lib.sh"
 
-OLD_CANARY=tests/cluster/canary # up to release 0.7.0, this program has another name
-git cat-file -e "$RELEASED:$OLD_CANARY.c" 2> /dev/null || OLD_CANARY=tests/cluster/witness
-
 upgrade_prepare() { # BUILD [TARGET...]
     released_build "$@"
     cluster_test_prepare "$1" udp
@@ -24,8 +21,7 @@ data_dir() { sed -n 's/^data_dir = //p' "$(cluster_config_file "$1")" | tr -d '"
 nodes_show() { # JQ-CONDITION, for every node and group
     conclave upgrade status --timeout 1s -w json | json_is ".nodes[] | $1"
 }
-# The feature level that each node reports. Nodes of level 0 don't report it.
-levels() { conclave status -w json | jq -c '[.nodes[] | .level // 0]'; }
+levels() { conclave status -w json | jq -c '[.nodes[].level]'; }
 # put_many COUNT KEYS: writes values of 400 bytes to so many keys in turn, with the released command line.
 put_many() {
     local number
@@ -37,11 +33,12 @@ put_many() {
 writes_until_snapshots() { counter_above "$1" node.snapshots 1 || { put_many 300 100 && false; }; }
 takes_snapshots() { eventually "two snapshots of node $1" writes_until_snapshots "$1"; } # NODE
 
-level_has_risen() { has_level $((${RELEASES[$RELEASED]} + 1)); }
-wait_for_newest_level() { # the last release may have it already
-    [ "${RELEASES[$RELEASED]}" = "$(jq -s 'map(.level) | max' tests/formats/*/origin.json)" ] ||
-        eventually "the new feature level" level_has_risen
+level_has_risen() { has_level $((RELEASED_LEVEL + 1)); }
+level_stays() { # LEVEL
+    sleep 1.5 # without a hold, it rises in less than half of this time
+    eventually "level $1 on all nodes" nodes_show ".level == $1"
 }
+lead() { eventually "node $1 to lead" ends_with 0 '' old_conclave member lead "$1"; } # NODE
 
 # Runs every kind of command that changes the state.
 many_operations() { # BUILD-OF-CLIENT WORD, which is part of all names
@@ -63,9 +60,7 @@ lossy_clients_get_grants() {
 }
 # Starts a client that holds a lock, writes and watches under {NAME} until canaries_stop (canary.c).
 canaries_add() { # BUILD-OF-CLIENT NAME
-    local program=tests/cluster/canary
-    [ "$1" != "$OLD" ] || program=$OLD_CANARY
-    start_in_net "$1/$program" "$ENDPOINTS" "{$2}" > "$CLUSTER_DIR/$2.sums" 2> "$CLUSTER_DIR/canary-$2.log"
+    start_in_net "$1/tests/cluster/canary" "$ENDPOINTS" "{$2}" > "$CLUSTER_DIR/$2.sums" 2> "$CLUSTER_DIR/canary-$2.log"
     LEDGER+=" $!"
     eventually "the canary of {$2}" [ -s "$CLUSTER_DIR/$2.sums" ]
 }

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """load.py CLIENT [DRIVER...]: one client of gateways.sh, which runs in the folder of the cluster.
 
 CLIENT is zookeeper, consul, or a language, for which the command of its conformance driver follows. The client holds a

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades a cluster of the released commit, one node after the other, while clients work: the followers first, or the
 # leader first. No answer may be wrong, and old and new nodes must have the same state. The feature level must rise when
-# the last node has been upgraded, and not before. In memory, packs and deferred followers must then begin.
+# the last node has been upgraded, and not before.
 #
 #   tests/upgrade/rolling.sh BUILD followers|leader [memory]
 TEST_DURABILITY=${3:-${TEST_DURABILITY:-disk}}
@@ -12,7 +12,6 @@ old_clients=()
 upgrade_prepare "$1" "${old_clients[@]}"
 
 all_vote() { conclave status -w json | json_is '.nodes[] | .reachable and .recovering != true'; }
-leader_counts() { conclave put lone entry > /dev/null && counter_above "$(a_leader)" "$1" 0; } # COUNTER
 
 old_start 1 2 3
 leader=$(a_leader)
@@ -35,12 +34,10 @@ for node in "${order[@]}"; do
     [ "$node" = "${order[-1]}" ] || ! level_has_risen || die "the level has risen while an old node runs: $(levels)"
     compare_states
 done
-wait_for_newest_level
+eventually "the new feature level" level_has_risen
 say "feature levels: $(levels)"
 many_operations "$OLD" after
 lossy_clients "$LEDGER_BUILD"
-[ -z "${3:-}" ] || eventually "a pack" leader_counts node.packs
 ledger_stop
-[ -z "${3:-}" ] || eventually "a deferred follower" leader_counts raft.batches_deferred
 states_equal
 cluster_test_end

@@ -6,7 +6,7 @@
 #   tests/upgrade/routine.sh BUILD
 # shellcheck disable=SC2034,SC2317 # the pages use the variables and functions
 . "$(dirname "$0")/lib.sh"
-upgrade_prepare "$1" "$OLD_CANARY"
+upgrade_prepare "$1" tests/cluster/canary
 . tests/harness/manual.sh
 cd "$CLUSTER_DIR" || exit
 mkdir host{1,2,3,6}
@@ -55,7 +55,7 @@ ENDPOINTS=$CONCLAVE_ENDPOINTS
 canaries_add "$OLD" load
 holder_start "$OLD" printer
 
-former=${RELEASES[$RELEASED]}
+former=$RELEASED_LEVEL
 follow 0 commands_below upgrading Prepare
 follow 0 commands_below upgrading 'Hold the level'
 restart_with "$NEW"
@@ -64,7 +64,7 @@ restart_with "$OLD"
 all_run "$former" || die "a node has not gone back"
 restart_with "$NEW"
 follow 0 prompts_below upgrading Confirm
-wait_for_newest_level
+eventually "the new feature level" level_has_risen
 
 ids='1 2 3'
 follow 0 lines_below deploying Start '/^edit=/,$p'

@@ -10,11 +10,7 @@ old=$build/released/$RELEASED.transcripts
 
 needs_released_commit
 mkdir -p "$old"
-git archive "$RELEASED:tests/transcript" | tar x -C "$old"
-# A transcript mixes both outputs. Standard error now warns of tokens that are ahead of the clock.
-sed -i 's/--above 4000000000000000 -w json/& 2> \/dev\/null/' "$old/backup.txt"
-# This message on standard error now has another word for a subcommand.
-sed -i "s/There is no [a-z]* 'lok'/There is no subcommand 'lok'/" "$old/shell.txt"
+git archive "$RELEASED:tests/cli" | tar x -C "$old"
 for name in backup dev elect force groups guard holders keys lease lock lost queue shared shell upgrade watch; do
     tests/cli/run.py "$build/client/conclave" "$old/$name.txt" || die "$name.txt of $RELEASED has failed"
 done

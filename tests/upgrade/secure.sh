@@ -5,7 +5,7 @@
 #
 #   tests/upgrade/secure.sh BUILD certificates|pre-shared
 . "$(dirname "$0")/lib.sh"
-upgrade_prepare "$1" "$OLD_CANARY"
+upgrade_prepare "$1" tests/cluster/canary
 keys=$CLUSTER_DIR/keys
 
 declare -A CLIENTS # the build that each identity runs
@@ -71,7 +71,7 @@ switch 3 new
 compare_states
 ! level_has_risen || die "the level has risen while an old node runs: $(levels)"
 switch 1 new
-wait_for_newest_level
+eventually "the new feature level" level_has_risen
 say "feature levels: $(levels)"
 for node in 1 2 3; do clients_work "$node"; done
 

@@ -11,16 +11,8 @@ cluster_wait_leader
 expect 0 conclave put kept value
 for node in 1 2 3; do replace_node "$node" new; done
 eventually "the new feature level" level_has_risen
-if [ "${RELEASES[$RELEASED]}" -ge 12 ]; then
-    say "the released command still saves a complete backup"
-    expect 0 old_conclave snapshot save "$CLUSTER_DIR/backup"
-    conclave snapshot inspect "$CLUSTER_DIR/backup" -w json | json_is '.groups[0].keys == 1' || die "the backup lacks the key"
-fi
 
 cluster_stop 3
-# It misses entries that its release cannot read.
-has_packed() { in_net "$BIN/tests/formats/packer" "packed$RANDOM" && counter_above "$(a_leader)" node.packs 0; }
-eventually "a pack" has_packed
 old_start 3
 logs 3 'this release is too old for the cluster'
 cluster_discard 3
