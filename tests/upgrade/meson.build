@@ -37,3 +37,9 @@ foreach name, row : upgrade_tests
     env: {'UPGRADE_FROM': last_release}, depends: upgrade_programs,
     suite: ['upgrade', row[1]], timeout: 900, priority: row[0], is_parallel: false)
 endforeach
+# A node refuses to start beside a running member of 0.7.0.
+foreach name, row : {'too_old': [60, 'open'], 'too_old_secure': [10, 'secure'], 'too_old_bft': [15, 'bft']}
+  test('upgrade_' + name, find_program('too_old.sh'), args: [meson.project_build_root(), row[1]],
+    env: {'UPGRADE_FROM': '9ae3a60e4fcf'}, depends: upgrade_programs,
+    suite: ['upgrade', 'ci'], timeout: 900, priority: row[0], is_parallel: false)
+endforeach
