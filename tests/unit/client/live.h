@@ -4,13 +4,8 @@
 
 #include "conclave.h"
 
-// gcc and clang announce their sanitizers in different ways.
 #if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
 #define LIVE_SANITIZED
-#elif defined(__has_feature)
-#if __has_feature(thread_sanitizer) || __has_feature(address_sanitizer)
-#define LIVE_SANITIZED
-#endif
 #endif
 
 // Group setup and teardown for cmocka. The first argument of each test program is the path of
