@@ -48,7 +48,7 @@ public class LifetimeTest extends WithCluster {
   @Test
   public void blockingCallsLeaveDispatcherAsleep() throws Exception {
     client.close();
-    long id = dispatcherOf(() -> client = Client.open(LONG_TIMEOUT)).getId();
+    long id = dispatcherOf(() -> client = Client.open(LONG_TIMEOUT)).threadId();
     ThreadMXBean threads = ManagementFactory.getThreadMXBean();
     eventually(() -> {
       long before = threads.getThreadCpuTime(id);
