@@ -2,7 +2,6 @@
 #include "syncer.h"
 
 #include "commit/key_queues.h"
-#include "feature_levels.h"
 #include "follow_internal.h"
 #include "mirror/work.h"
 #include "scan.h"
