@@ -11,11 +11,15 @@ cluster = runner.whole_run.enter_context(Dev(*ONE_NODE, "--groups", 2))
 os.environ.update(cluster.variables())
 
 
-def run_program(*parts):
-    """Returns its output. It must end without an error or a warning."""
+def finished(*parts):
     source = "\n".join(map(textwrap.dedent, parts))
     command = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", source]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=60)
-    if done.returncode != 0 or done.stderr:
+    return subprocess.run(command, capture_output=True, text=True, timeout=60)
+
+
+def run_program(*parts, warnings=""):
+    """Returns its output. It must end without an error, and with exactly these warnings."""
+    done = finished(*parts)
+    if done.returncode != 0 or done.stderr != warnings:
         raise AssertionError(f"status {done.returncode}:\n{done.stderr}")
     return done.stdout

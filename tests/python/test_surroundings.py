@@ -11,7 +11,7 @@ import conclave
 from conclave import _native
 from harness.faults import paused
 from harness.waiting import eventually
-from support import cluster, run_program
+from support import cluster, finished, run_program
 
 
 class Destructors(unittest.TestCase):
@@ -210,9 +210,10 @@ EVENTLET = """
 class GreenThreads(unittest.TestCase):
     def run_in_each_order(self, library, patch):
         use = "import conclave; conclave.Client().get('a')"
+        own = finished(library, patch).stderr  # even alone, eventlet warns about a lock that it cannot replace
         for start in ([patch, "import conclave"], ["import conclave", patch], [use, patch]):
             with self.subTest(start):
-                self.assertEqual(run_program(library, *start, GREEN_PROGRAM), "done\n")
+                self.assertEqual(run_program(library, *start, GREEN_PROGRAM, warnings=own), "done\n")
 
     def test_gevent(self):
         self.run_in_each_order(GEVENT, "from gevent import monkey; monkey.patch_all(ssl=False)")
