@@ -71,6 +71,7 @@ inc_wire = include_directories('base', 'protocol/wire') # shared by clients and 
 inc_engine = include_directories('client/engine')
 inc_library = include_directories('client/library')
 inc_cli_base = include_directories('cli/base')
+inc_cli_delegated = include_directories('cli/delegated')
 inc_cli_tools = include_directories('tools/tune', 'tools/qualify') # linked into conclave-tools
 threads = dependency('threads')
 

@@ -8,8 +8,8 @@
 __attribute__((target("arch=x86-64"))) static void check_processor(void) {
     static const char message[] =
         "error: this processor lacks SSE4.2 or POPCNT, which Conclave's server and DPDK need. In a "
-        "virtual machine, choose the CPU type \"host\" or \"x86-64-v2\". For a client that runs on "
-        "every processor, build with -Dserver=disabled\n";
+        "virtual machine, choose the CPU type \"host\" or \"x86-64-v2\". As a client, conclave "
+        "runs on every processor\n";
     unsigned a, b, c, d;
     __cpuid(1, a, b, c, d);
     if (c & bit_SSE4_2 && c & bit_POPCNT) return;

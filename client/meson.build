@@ -90,9 +90,18 @@ if server
     requires: 'conclave = ' + meson.project_version(), description: 'libconclave over a DPDK port')
 endif
 
-# cli/meson.build describes this program. Meson puts it into the folder that links it.
+# cli/meson.build describes these programs. Meson puts them into the folder that links them.
 if server or (not meson.is_subproject() and cli_deps[0].found() and cli_deps[1].found())
-  conclave_cli = executable('conclave', cli_sources, include_directories: inc_cli, install: true,
-    dependencies: [cli_deps, server ? client_dpdk_dep : client_dep, names_dep, view_dep, descriptions_dep,
-      declare_dependency(link_with: conclave_announce, include_directories: inc_announce)])
+  cli_uses = [cli_deps, client_dep, names_dep, view_dep, descriptions_dep,
+    declare_dependency(link_with: conclave_announce, include_directories: [inc_announce, inc_cli])]
+  cli_dep = declare_dependency(dependencies: cli_uses, link_with: static_library('conclave_cli', cli_sources,
+    include_directories: [recovery_includes, inc_security], dependencies: cli_uses))
+  conclave_tools = []
+  if server
+    conclave_tools = executable('conclave-tools', cli_tools_sources, install: true,
+      dependencies: [cli_dep, cli_tools_deps, client_dpdk_dep])
+  endif
+  # With link_depends, whoever builds conclave also gets the program that it starts.
+  conclave_cli = executable('conclave', cli_main_source, dependencies: [cli_dep, backup_plain_dep],
+    link_depends: conclave_tools, install: true)
 endif

@@ -8,7 +8,7 @@ foreach name : ['conclave-config.cmake', 'conclave-config-version.cmake']
     install_dir: get_option('libdir') / 'cmake/conclave')
 endforeach
 
-programs = (is_variable('conclave_cli') ? [conclave_cli] : []) + (server ? [conclaved] : [])
+programs = (is_variable('conclave_cli') ? [conclave_cli] : []) + (server ? [conclave_tools, conclaved] : [])
 programs += gateway ? [conclave_gateway, conclave_import] : []
 programs += server ? [conclave_bench] : []
 installable = programs + [libconclave_shared, libconclave_static] + (server ? [libconclave_dpdk] : [])

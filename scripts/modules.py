@@ -48,7 +48,7 @@ def node_parts(names: str) -> str:
 # A top-level folder may include only those before it, so they can't form a circle.
 TOP_LEVEL = ("base include protocol security monitor consensus storage dataplane client cli gateway tools bindings "
              "examples fakes bench tests").split()
-IN_COMMAND_LINE = ("tools/tune/", "tools/qualify/")  # linked into it, so they count as parts of cli
+IN_COMMAND_LINE = ("tools/tune/", "tools/qualify/")  # linked into conclave-tools, so they count as parts of cli
 # The build files of these are no part of the product. That of examples/ is only read when tests are built.
 NOT_PRODUCT = ("examples", "fakes", "tests")
 # These programs must work without a node's code. Folder: the modules of dataplane/ that it may use.
@@ -161,15 +161,17 @@ MODULES: dict[str, tuple[str, str]] = {
         f"{PUBLIC} protocol/wire protocol/names monitor/counters monitor/health monitor/view protocol/registry "
         "client/announce cli/base cli/guard"),
     "cli/shell": ("shell.h", "cli/base cli/subcommands"),
-    "tools/tune": ("tune.h", "cli/base protocol/wire dataplane/port dataplane/daemon"),
+    "cli/delegated": ("data_subcommands.h dev_options.h host_subcommands.h key_subcommands.h",
+                      "cli/base protocol/registry security dataplane/recovery"),
+    "tools/tune": ("tune.h", "cli/base cli/delegated protocol/wire dataplane/port dataplane/daemon"),
     "tools/qualify": ("qualify.h", "cli/base protocol/wire security storage dataplane/port dataplane/daemon "
-                                 "client/library"),
-    "cli/dev": ("dev.h", "protocol/registry security dataplane/daemon"),
+                                 "client/library cli/delegated"),
+    "cli/dev": ("dev.h", "protocol/registry security dataplane/daemon cli/delegated"),
     "cli/offline": ("offline.h",
         f"{PUBLIC} cli/base protocol/wire protocol/names security storage dataplane/daemon protocol/registry "
-        "dataplane/recovery dataplane/capture cli/dev tools/tune tools/qualify"),
+        "dataplane/recovery dataplane/capture cli/delegated cli/dev"),
     "cli/import": ("import.h", "cli/base"),
-    "cli": ("", "cli/base cli/subcommands cli/shell tools/tune tools/qualify cli/offline cli/import"),
+    "cli": ("", "cli/base cli/subcommands cli/shell cli/delegated tools/tune tools/qualify cli/offline cli/import"),
     "gateway/core/common": ("arrival.h bytes.h metrics.h metrics.def tables.h", "protocol/registry"),
     "gateway/core/shares": ("fair_queue.h share.h", "gateway/core/common"),
     "gateway/serve": ("buffer.h connection.h message.h rest.h rpc.h server.h state.h",

@@ -1,4 +1,4 @@
-// Variables in the name of a node's key file, which release 0.6.0 took literally.
+// Variables in the name of a node's key file.
 #ifndef CONCLAVE_SETTINGS_VARIABLES_H
 #define CONCLAVE_SETTINGS_VARIABLES_H
 

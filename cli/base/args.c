@@ -28,11 +28,12 @@ const struct option_spec *option_find_letter(const struct option_set sets[OPTION
     return NULL;
 }
 
-// The struct that this row's value is stored in.
+// Where this row's value is stored. NULL: nowhere.
 static void *place_of(const struct args *args, const struct option_spec *wanted) {
     for (int i = 0; i < OPTION_SETS; i++) {
         for (const struct option_spec *spec = args->sets[i].specs; spec && spec->name; spec++) {
-            if (spec == wanted) return (char *)args->sets[i].into + spec->offset;
+            if (spec == wanted && args->sets[i].into)
+                return (char *)args->sets[i].into + spec->offset;
         }
     }
     return NULL;
@@ -82,7 +83,8 @@ static bool store_choice(const char *what, const struct option_spec *spec, const
 }
 
 static bool store_value(const struct args *args, const struct option_spec *spec, const char *text) {
-    void *place = place_of(args, spec);
+    max_align_t discarded;
+    void *place = place_of(args, spec) ?: &discarded;
     char what[40];
     (void)snprintf(what, sizeof what, "--%s", spec->name);
     switch (spec->kind) {

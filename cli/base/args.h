@@ -33,7 +33,7 @@ struct option_spec {
 
 struct option_set { // options, and the struct they are stored in
     const struct option_spec *specs;
-    void *into;
+    void *into; // NULL: the values are only checked
 };
 #define OPTION_SETS 3
 

@@ -3,8 +3,8 @@
 //
 // Code belongs here if several modules need it: reading arguments, opening the cluster, waiting for it,
 // starting a command, printing results, help and completion. The module uses only the public API of
-// libconclave, and libconclave-dpdk in network_dpdk.c. It knows the subcommands only through the
-// list in struct cli.
+// libconclave, and libconclave-dpdk in network_dpdk.c, which only conclave-tools contains. It knows
+// the subcommands only through the list in struct cli.
 #ifndef CONCLAVE_CLI_H
 #define CONCLAVE_CLI_H
 
@@ -18,6 +18,7 @@
 #include "loop.h"
 #include "network.h"
 #include "output.h"
+#include "program.h"
 #include "subcommand.h"
 #include "values.h"
 

@@ -79,7 +79,8 @@ int cli_read(struct cli *cli, struct args *args, void *into, struct words *words
         return usage_error("A command is missing after '--': add one, or leave out '--'.");
     int ends = check_count(cli->subcommand, words);
     int error = ends < 0 && words->command ? command_find(words->command[0]) : 0;
-    return error ? command_refuse(words->command[0], error) : ends;
+    if (error) return command_refuse(words->command[0], error);
+    return ends >= 0 ? ends : program_hand_over(cli);
 }
 
 // ---------------------------------------------------------------- the cluster

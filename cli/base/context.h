@@ -43,7 +43,11 @@ struct cli {
     bool help;             // --help was given
     struct network network;
     const struct subcommand_entry *subcommands; // all subcommands of the program
+    const struct program *program;              // the running one. NULL: conclave
+    const struct subcommand_work *work;         // what it adds to the subcommands. NULL: nothing
     const struct subcommand *subcommand;
+    char **line;               // all words in their first order, and NULL. cli_read() reorders them
+    bool is_shell_line;        // the shell has started this process for one line
     conclave_t *handle;        // opened by cli_open()
     struct kept_handles *kept; // NULL: each subcommand opens its own handle
     struct pipeline *pipeline; // NULL: each write waits for its answer (change.h)
@@ -60,7 +64,7 @@ int cli_main(struct cli *cli, int count, char **words);
 
 // Reads the rest of a subcommand's command line: options into `into`, which holds the defaults, and
 // as many words as subcommand->words requires. Returns -1 to continue, or the exit status to end
-// with.
+// with. It does not return if another program takes over (program.h), so call it first.
 int cli_read(struct cli *cli, struct args *args, void *into, struct words *words);
 
 // Opens cli->handle. Returns EXIT_DONE, or prints an error and returns the exit status. If the

@@ -36,14 +36,19 @@ bool network_has_credentials(const struct network *network) {
     return *credentials_of(network) != 0;
 }
 
+bool network_has_piped_credentials(const struct network *network) {
+    struct stat file;
+    return stat(credentials_of(network), &file) == 0 && !S_ISREG(file.st_mode) &&
+           !S_ISDIR(file.st_mode);
+}
+
 // The library keeps what it has read from a pipe, also after the handle is closed.
 void network_share_credentials(const struct network *network) {
     // The handle sends nothing, so any address will do. A name could take long.
     struct conclave_options options = {.endpoints = "127.0.0.1:7100",
                                        .credentials = network->credentials};
-    struct stat file;
     conclave_t *handle;
-    if (stat(credentials_of(network), &file) == 0 && !S_ISREG(file.st_mode) &&
+    if (network_has_piped_credentials(network) &&
         conclave_open(&options, &handle, NULL) == CONCLAVE_OK)
         conclave_close(handle);
 }
@@ -54,7 +59,7 @@ enum exit_status network_open(struct network *network, const struct conclave_opt
     struct conclave_options options = *given;
     options.credentials = network->credentials;
     enum conclave_status status = network->options.eal
-                                      ? network_open_dpdk(network, &options, handle, error)
+                                      ? network->driver->open(network, &options, handle, error)
                                       : conclave_open(&options, handle, error);
     if (status == CONCLAVE_OK) {
         expiry_follow(credentials_of(network));
@@ -77,4 +82,12 @@ void network_await_names(const char *endpoints, uint64_t until_ms) {
             break;
     }
     conclave_close(handle);
+}
+
+const char *network_hint(const struct network *network) {
+    return network->dpdk ? network->driver->hint(network) : "";
+}
+
+void network_end(struct network *network) {
+    if (network->dpdk) network->driver->end(network);
 }

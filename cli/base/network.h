@@ -5,7 +5,17 @@
 #include "conclave/dpdk.h"
 #include "exit_status.h"
 
+struct network;
+struct network_driver {
+    enum conclave_status (*open)(struct network *network, const struct conclave_options *options,
+                                 conclave_t **handle, char *error);
+    const char *(*hint)(const struct network *network); // as network_hint()
+    void (*end)(struct network *network);
+};
+extern const struct network_driver network_dpdk; // only in conclave-tools
+
 struct network {
+    const struct network_driver *driver;  // for --eal. NULL: this program has none
     struct conclave_dpdk_options options; // from --eal, --device, --address, --gateway, --take-over
     uint64_t vlan, dscp;                  // for the frames of the DPDK port
     const char *credentials; // from --credentials. NULL: the library looks at its variable
@@ -15,6 +25,7 @@ struct network {
 // Do the options fit together? False: an error was printed.
 bool network_check(const struct network *network);
 bool network_has_credentials(const struct network *network);
+bool network_has_piped_credentials(const struct network *network); // they can be read only once
 // Call this before fork(), so that all children can use credentials that come from a pipe.
 void network_share_credentials(const struct network *network);
 // Opens a handle. Returns EXIT_DONE, or prints an error and returns the exit status.
@@ -24,12 +35,6 @@ enum exit_status network_open(struct network *network, const struct conclave_opt
 // container exists only while it runs.
 void network_await_names(const char *endpoints, uint64_t until_ms);
 
-#define WITHOUT_SERVER "this conclave was built without the server. Build it with -Dserver=enabled."
-
-// ---- network_dpdk.c, or network_without_dpdk.c
-enum conclave_status network_open_dpdk(struct network *network,
-                                       const struct conclave_options *options, conclave_t **handle,
-                                       char *error);
 // Returns advice to append to a timeout error, beginning with a blank, or "".
 const char *network_hint(const struct network *network);
 void network_end(struct network *network);

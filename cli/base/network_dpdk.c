@@ -42,24 +42,26 @@ static enum conclave_status start_dpdk(struct network *network, char *error) {
     return status;
 }
 
-enum conclave_status network_open_dpdk(struct network *network,
-                                       const struct conclave_options *options, conclave_t **handle,
-                                       char *error) {
+static enum conclave_status open_handle(struct network *network,
+                                        const struct conclave_options *options, conclave_t **handle,
+                                        char *error) {
     enum conclave_status status = network->dpdk ? CONCLAVE_OK : start_dpdk(network, error);
     return status == CONCLAVE_OK ? conclave_dpdk_open(network->dpdk, options, handle, error)
                                  : status;
 }
 
-const char *network_hint(const struct network *network) {
+static const char *hint_at_silence(const struct network *network) {
     const char *name;
-    for (uint32_t i = 0; network->dpdk && (name = conclave_dpdk_counter_name(i)) != NULL; i++)
+    for (uint32_t i = 0; (name = conclave_dpdk_counter_name(i)) != NULL; i++)
         if (strcmp(name, "tx_packets") == 0 && conclave_dpdk_counter(network->dpdk, i) == 0)
             return " The DPDK port has sent no request, because nobody has answered its ARP "
                    "requests: check the cable, --address, --vlan and --gateway.";
     return "";
 }
 
-void network_end(struct network *network) {
+static void stop_dpdk(struct network *network) {
     conclave_dpdk_stop(network->dpdk);
     network->dpdk = NULL;
 }
+
+const struct network_driver network_dpdk = {open_handle, hint_at_silence, stop_dpdk};

@@ -1,6 +1,7 @@
 // Runs one command line: reads the options before the subcommand, finds the subcommand and runs it.
 // See subcommand.h.
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "context.h"
@@ -115,16 +116,30 @@ const struct subcommand *subcommand_find(const struct subcommand_entry *subcomma
     return NULL;
 }
 
+static struct subcommand_work find_work(const struct cli *cli) {
+    const struct subcommand *subcommand = cli->subcommand;
+    for (const struct subcommand_work *work = cli->work; work && work->subcommand; work++)
+        if (work->subcommand == subcommand) return *work;
+    return (struct subcommand_work){subcommand, subcommand->run, subcommand->run_words};
+}
+
+// If this program has no code for the subcommand, cli_read() hands over, or fails.
 static int read_and_run(struct cli *cli, struct args *args) {
+    const struct subcommand_work work = find_work(cli);
+    if (work.run) return work.run(cli, args);
     struct words words;
     int ends = cli_read(cli, args, NULL, &words);
-    return ends >= 0 ? ends : cli->subcommand->run_words(cli, &words);
+    return ends >= 0 ? ends : work.run_words(cli, &words);
 }
 
 int subcommand_run(const struct subcommand *subcommand, struct cli *cli, struct args *args) {
     cli->subcommand = subcommand;
     args->subcommand = subcommand->name;
-    int status = subcommand->run ? subcommand->run(cli, args) : read_and_run(cli, args);
+    cli->line = allocated(calloc((size_t)args->count + 1, sizeof *cli->line));
+    memcpy(cli->line, args->words, (size_t)args->count * sizeof *cli->line);
+    int status = read_and_run(cli, args);
+    free(cli->line);
+    cli->line = NULL;
     cli_close(cli);
     network_end(&cli->network);
     return !output_flush() && status == EXIT_DONE ? EXIT_SYSTEM : status;

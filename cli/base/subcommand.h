@@ -1,7 +1,7 @@
 // Describes a subcommand of `conclave`. --help, completion, the shell and the dispatcher all use
 // this description.
 //
-// Each subcommand is a constant next to its code, and main.c lists them all. To run, a subcommand
+// Each subcommand is a constant next to its code, and list.c lists them all. To run, a subcommand
 // reads its arguments, opens the cluster, does its work, prints the result in the requested format,
 // and returns its exit status.
 #ifndef CONCLAVE_CLI_SUBCOMMAND_H
@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "args.h"
+#include "program.h"
 
 struct cli;
 
@@ -28,8 +29,16 @@ struct subcommand {
     const char *example;               // "$ conclave ...\n" and what it prints
     uint32_t exits;                    // 1 << EXIT_...: the exit statuses that its help lists
     enum name_of names;                // what its arguments complete to
-    // Exactly one of these is set. `run` calls cli_read() itself. `run_words` is for a subcommand
-    // without options of its own: its command line has already been read and checked.
+    const struct program *program;     // does the work, if it is installed. NULL: no other one
+    // One of these is set, unless only `program` has the code. `run` calls cli_read() itself.
+    // `run_words` is for a subcommand without options of its own: its command line has already been
+    // read and checked.
+    int (*run)(struct cli *cli, struct args *args);
+    int (*run_words)(struct cli *cli, const struct words *words);
+};
+
+struct subcommand_work { // in the subcommand's `program`: the code that its description lacks
+    const struct subcommand *subcommand; // NULL ends the list
     int (*run)(struct cli *cli, struct args *args);
     int (*run_words)(struct cli *cli, const struct words *words);
 };

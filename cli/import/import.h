@@ -1,6 +1,5 @@
 // The subcommands of `import`. Their work needs the libraries of the gateway, so a separate program
-// does it: conclave-import, in tools/import. Both programs read the same command line with
-// import_subcommand.c, and each has its own import_run().
+// does it: conclave-import, in tools/import.
 #ifndef CONCLAVE_CLI_IMPORT_H
 #define CONCLAVE_CLI_IMPORT_H
 
@@ -18,10 +17,11 @@ struct import_options { // a text is NULL if it was not given
     uint64_t keep_leases_ms; // how long to go on renewing the imported leases
 };
 
-extern const struct subcommand subcommand_import_etcd, subcommand_import_zookeeper;
+struct import_arguments { // as they are read from the command line
+    struct import_options options;
+    const char *prefix, *mirror_prefix;
+};
 
-// `words` is the whole command line without the program's name, and ends with NULL. Returns the
-// exit status.
-int import_run(struct cli *cli, const struct import_options *options, char *const *words);
+extern const struct subcommand subcommand_import_etcd, subcommand_import_zookeeper;
 
 #endif

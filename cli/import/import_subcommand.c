@@ -1,15 +1,7 @@
 // The command lines of conclave import. See import.h.
-#include <stdlib.h>
-#include <string.h>
-
 #include "import.h"
 
-struct given {
-    struct import_options options;
-    const char *prefix, *mirror_prefix;
-};
-
-#define AT(field) offsetof(struct given, field)
+#define AT(field) offsetof(struct import_arguments, field)
 static const struct option_spec etcd_specs[] = {
     {0, "prefix", "PREFIX", OPTION_TEXT, AT(prefix), 0, 0,
      "import only the keys that begin with this, and their leases"},
@@ -60,47 +52,6 @@ static const struct option_spec zookeeper_specs[] = {
     {0},
 };
 
-static const char *usage_problem(const struct cli *cli, const struct import_options *options) {
-    if (options->endpoints == NULL || options->endpoints[0] == 0)
-        return options->system == IMPORT_ZOOKEEPER
-                   ? "Name the servers of ZooKeeper. Example: conclave import zookeeper "
-                     "10.0.0.5:2181."
-                   : "Name the etcd, or set ETCDCTL_ENDPOINTS. Example: conclave import etcd "
-                     "https://10.0.0.5:2379.";
-    if (options->compare && (options->dry_run || options->overwrite || options->delete_others))
-        return "--compare changes nothing: leave out --dry-run, --overwrite and --delete.";
-    if (cli->network.options.eal != NULL) return "An import uses a socket: leave out --eal.";
-    return NULL;
-}
-
-static int read_and_run(struct cli *cli, struct args *args, char *const *line) {
-    bool is_etcd = cli->subcommand == &subcommand_import_etcd;
-    struct given given = {
-        {is_etcd ? IMPORT_ETCD : IMPORT_ZOOKEEPER}, is_etcd ? "" : "zookeeper/", ""};
-    struct import_options *options = &given.options;
-    struct words words;
-    int ends = cli_read(cli, args, &given, &words);
-    if (ends >= 0) return ends;
-    options->endpoints = words.count > 0 ? words.word[0]
-                         : is_etcd       ? getenv("ETCDCTL_ENDPOINTS")
-                                         : NULL;
-    if (!key_name_read(given.prefix, true, &options->prefix) ||
-        !key_name_read(given.mirror_prefix, true, &options->mirror_prefix))
-        return EXIT_USAGE;
-    const char *problem = usage_problem(cli, options);
-    if (problem == NULL) return import_run(cli, options, line);
-    return usage_error("%s", problem);
-}
-
-static int run_import(struct cli *cli, struct args *args) {
-    // cli_read() reorders the words.
-    char **line = allocated(calloc((size_t)args->count + 1, sizeof *line));
-    memcpy(line, args->words, (size_t)args->count * sizeof *line);
-    int status = read_and_run(cli, args, line);
-    free(line);
-    return status;
-}
-
 const struct subcommand subcommand_import_etcd = {
     .name = "import etcd",
     .words = "[URLS]",
@@ -118,7 +69,7 @@ const struct subcommand subcommand_import_etcd = {
     .example = "  $ conclave import etcd http://10.0.0.5:2379\n"
                "  imported keys=5210 bytes=8112640 leases=3 etcd_revision=88113 ...\n",
     .exits = 1u << EXIT_DIVERGED | 1u << EXIT_CONFLICT | 1u << EXIT_COMPACTED,
-    .run = run_import,
+    .program = &program_import,
 };
 
 const struct subcommand subcommand_import_zookeeper = {
@@ -142,5 +93,5 @@ const struct subcommand subcommand_import_zookeeper = {
     .example = "  $ conclave import zookeeper 10.0.0.5:2181,10.0.0.6:2181/kafka\n"
                "  imported znodes=5210 bytes=811264 newest_zxid=4295055409 ...\n",
     .exits = 1u << EXIT_DIVERGED | 1u << EXIT_CONFLICT,
-    .run = run_import,
+    .program = &program_import,
 };

@@ -14,6 +14,7 @@
 #define BUFFER_BYTES  (256u * 1024)
 // For the blocks that are kept although the file is full: those of interfaces, and the statistics.
 #define RESERVE_BYTES (16 * PCAPNG_SMALL_BLOCK_MAX)
+static_assert(CAPTURE_DURATION_MS_MAX == CAPTURE_LONGEST_MS, "the node ends a longer capture");
 
 enum ending {
     RUNNING,
@@ -25,7 +26,7 @@ enum ending {
 };
 
 struct capturing {
-    uint64_t duration_ms, size_mib; // the options
+    struct capture_options given;
     const char *directory, *path;
     struct capture_pipe pipe;
     struct loop loop;
@@ -34,7 +35,6 @@ struct capturing {
     uint64_t until_ms; // of the present phase: waiting for the node, capturing, or finishing
     uint64_t shown_ms;
     uint64_t frames, bytes, dropped;
-    bool strict;
     bool complete; // the statistics have come
     size_t used;
     uint8_t buffer[BUFFER_BYTES];
@@ -95,7 +95,7 @@ static enum exit_status open_output(struct capturing *c) {
     if (c->out < 0) return output_failed(c, errno == ENXIO ? "it has no reader" : strerror(errno));
     if (!goes_to_standard_output(c)) make_private(c->out);
     c->shown_ms = loop_now_ms();
-    c->until_ms = c->shown_ms + c->duration_ms;
+    c->until_ms = c->shown_ms + c->given.duration_ms;
     return EXIT_DONE;
 }
 
@@ -130,7 +130,7 @@ static bool keeps_block(struct capturing *c, struct pcapng_block block, bool *fu
         c->complete = true;
     }
     if (block.kind == PCAPNG_FRAME) {
-        *full = *full || c->bytes + block.length + RESERVE_BYTES > c->size_mib << 20;
+        *full = *full || c->bytes + block.length + RESERVE_BYTES > c->given.size_mib << 20;
         if (*full) return false;
         c->frames++;
     }
@@ -227,44 +227,16 @@ static enum exit_status capture_to_file(struct capturing *c) {
         (void)fputs("conclave: The capture may lack frames: the node has ended or paused, or the "
                     "output was too slow.\n",
                     stderr);
-    return c->strict && (c->dropped > 0 || may_lack) ? EXIT_SYSTEM : EXIT_DONE;
+    return c->given.strict && (c->dropped > 0 || may_lack) ? EXIT_SYSTEM : EXIT_DONE;
 }
 
-static int run_capture(struct cli *cli, struct args *args) {
+int capture_main(struct cli *cli, struct args *args) {
     static struct capturing capturing;
     struct words words;
-    capturing = (struct capturing){.duration_ms = 10000, .size_mib = 100, .out = -1};
-    int ends = cli_read(cli, args, &capturing, &words);
+    capturing = (struct capturing){.given = {.duration_ms = 10000, .size_mib = 100}, .out = -1};
+    int ends = cli_read(cli, args, &capturing.given, &words);
     if (ends >= 0) return ends;
     capturing.directory = words.word[0];
     capturing.path = words.word[1];
     return (int)capture_to_file(&capturing);
 }
-
-static const struct option_spec options[] = {
-    {0, "duration", "DURATION", OPTION_MS, offsetof(struct capturing, duration_ms), 100,
-     CAPTURE_LONGEST_MS, "end after this time (default 10s)"},
-    {0, "size", "MIB", OPTION_NUMBER, offsetof(struct capturing, size_mib), 1, 1u << 20,
-     "end before the file exceeds so many MiB (default 100)"},
-    {0, "strict", NULL, OPTION_FLAG, offsetof(struct capturing, strict), 0, 0,
-     "exit with 1 if frames are missing, or may be"},
-    {0},
-};
-
-const struct subcommand subcommand_capture = {
-    .name = "capture",
-    .words = "DIR FILE",
-    .summary = "save the frames of a node on this host, for Wireshark",
-    .options = options,
-    .help = "tcpdump cannot see a DPDK port. Run this on the node's host, as root or as the node's "
-            "user. DIR is the node's data directory. FILE gets all frames that the node sends and "
-            "receives, as pcapng; - is standard output. Ctrl-C ends the capture early. The frames "
-            "of a secure cluster stay sealed. `dropped` counts frames that are missing because "
-            "FILE was too slow. The node never waits for it.",
-    .example = "  $ sudo conclave capture /var/lib/conclave/data node.pcapng\n"
-               "  node.pcapng frames=1204 bytes=183420 dropped=0 ended_by=time\n"
-               "  $ sudo conclave capture /var/lib/conclave/data - --duration 5m | tshark -r -\n",
-    .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED | 1u << EXIT_ABSENT,
-    .run = run_capture,
-    .names = NAMES_FILES,
-};

@@ -25,7 +25,7 @@ static bool is_newest(const struct recovery *all, int count, int which, uint32_t
     return true;
 }
 
-static int run_inspect(struct cli *cli, const struct words *words) {
+int cluster_inspect_main(struct cli *cli, const struct words *words) {
     char error[RECOVERY_ERROR];
     struct recovery *all = allocated(calloc((size_t)words->count, sizeof *all));
     enum exit_status status = EXIT_DONE;
@@ -52,25 +52,10 @@ static int run_inspect(struct cli *cli, const struct words *words) {
     return (int)status;
 }
 
-const struct subcommand subcommand_cluster_inspect = {
-    .name = "cluster inspect",
-    .words = "DIR...",
-    .summary = "compare the data directories of stopped nodes, to find the newest",
-    .help = "To start a new cluster, use the newest directory: the one with the highest term and, "
-            "if terms are equal, the highest index. LOST is the newest entry that a disk once had "
-            "and has lost. The command changes nothing, and also works with copies.",
-    .example = "  $ conclave cluster inspect node1 node3 -w table\n",
-    .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT,
-    .run_words = run_inspect,
-    .names = NAMES_DIRECTORIES,
-};
-
 // ---------------------------------------------------------------- recover
 
 struct recover {
-    uint64_t lock_delay_ms, above;
-    const char *nodes_text;
-    bool dry_run, yes, revokes, has_small_numbers;
+    struct recover_options given;
     uint64_t revoked_s;
     const char *directory;
     struct recovery found, made;
@@ -96,12 +81,12 @@ static bool take_nodes(struct recover *r) {
     char text[128];
     r->count = r->found.node_count;
     memcpy(r->nodes, r->found.nodes, sizeof r->nodes);
-    if (r->nodes_text && r->found.bft && r->count > 0)
+    if (r->given.nodes_text && r->found.bft && r->count > 0)
         return usage_refuse(
             "A cluster in the Byzantine mode cannot change its members: leave out --nodes.");
-    if (r->nodes_text) {
+    if (r->given.nodes_text) {
         r->count = 0;
-        (void)snprintf(text, sizeof text, "%s", r->nodes_text);
+        (void)snprintf(text, sizeof text, "%s", r->given.nodes_text);
         for (char *rest = text, *word; (word = strsep(&rest, ",")) != NULL;) {
             uint64_t id;
             if (!parse_number("--nodes", word, 1, UINT16_MAX, &id) || !take_node(r, id))
@@ -113,7 +98,7 @@ static bool take_nodes(struct recover *r) {
     if (r->count == 0)
         return usage_refuse("The directory no longer has the list of the cluster's nodes: add "
                             "it, for example --nodes 1,2,3.");
-    if (!r->nodes_text)
+    if (!r->given.nodes_text)
         return usage_refuse("The directory belongs to node %u, which was not a voter. Name the "
                             "voters of the new cluster with --nodes, and include node %u.",
                             r->found.node, r->found.node);
@@ -144,7 +129,7 @@ static void print_next(const struct recover *r) {
         if (r->made.group[i].number > above) above = r->made.group[i].number;
     (void)printf("\nDone. New tokens and revisions are above %" PRIu64 ".\n\nNext\n", above);
     int step = 1;
-    if (r->nodes_text)
+    if (r->given.nodes_text)
         (void)printf("  %d. In the configuration, set [cluster] nodes to exactly these ids.\n",
                      step++);
     if (r->count > 1)
@@ -166,9 +151,9 @@ static void print_json(const struct recover *r) {
     struct records records;
     json_t *object = json_object();
     stored_records(&records, r->directory, &r->found);
-    (void)json_object_set_new(object, "recovered", json_boolean(!r->dry_run));
+    (void)json_object_set_new(object, "recovered", json_boolean(!r->given.dry_run));
     (void)json_object_set_new(object, "nodes", json_nodes(r));
-    if (!r->dry_run)
+    if (!r->given.dry_run)
         (void)json_object_set_new(object, "above",
                                   json_integer((json_int_t)r->made.group[0].number));
     cli_print(&records, object, "found");
@@ -177,7 +162,7 @@ static void print_json(const struct recover *r) {
 // Returns -1 to continue, or the exit status.
 static int confirm(const struct recover *r) {
     char answer[16] = "";
-    if (r->yes) return -1;
+    if (r->given.yes) return -1;
     if (output_manner.format == OUTPUT_JSON || !isatty(STDIN_FILENO))
         return usage_error(
             "Nothing was changed. To start the new cluster without a question, add --yes.");
@@ -195,11 +180,11 @@ static void warn_of_revocations(const struct recovery *found) {
     if (secure) undone_warn(found->group, found->groups, found->written_s);
 }
 
-static int run_recover(struct cli *cli, struct args *args) {
+int cluster_recover_main(struct cli *cli, struct args *args) {
     struct recover r = {0};
     struct words words;
     char error[RECOVERY_ERROR];
-    int ends = cli_read(cli, args, &r, &words);
+    int ends = cli_read(cli, args, &r.given, &words);
     if (ends >= 0) return ends;
     r.directory = words.word[0];
     bool json = output_manner.format == OUTPUT_JSON;
@@ -207,63 +192,30 @@ static int run_recover(struct cli *cli, struct args *args) {
     if (result != RECOVERY_DONE) return (int)report_unusable(r.directory, result, error);
     if (!take_nodes(&r)) return EXIT_USAGE;
     if (!json) print_found(&r);
-    if (!r.revokes) warn_of_revocations(&r.found);
-    if (!r.dry_run) {
+    if (!r.given.revokes) warn_of_revocations(&r.found);
+    if (!r.given.dry_run) {
         ends = confirm(&r);
         if (ends >= 0) return ends;
-        if (r.revokes) r.revoked_s = (uint64_t)time(NULL);
+        if (r.given.revokes) r.revoked_s = (uint64_t)time(NULL);
         const struct recovery_plan plan = {r.nodes,
                                            r.count,
-                                           (uint32_t)r.lock_delay_ms,
-                                           r.above,
+                                           (uint32_t)r.given.lock_delay_ms,
+                                           r.given.above,
                                            .revoked_s = r.revoked_s,
-                                           .has_small_numbers = r.has_small_numbers};
+                                           .has_small_numbers = r.given.has_small_numbers};
         result = recovery_run(r.directory, &plan, error);
         if (result == RECOVERY_DONE) result = recovery_inspect(r.directory, &r.made, error);
         if (result != RECOVERY_DONE) return (int)report_unusable(r.directory, result, error);
     }
     if (json)
         print_json(&r);
-    else if (r.dry_run)
+    else if (r.given.dry_run)
         (void)puts("\nNothing was changed (--dry-run).");
     else
         print_next(&r);
-    if (!r.dry_run && r.has_small_numbers) stored_warn_of_small_numbers(r.above);
-    if (!r.dry_run) stored_warn_of_high_tokens(r.made.group, r.made.groups, r.above);
-    if (!r.dry_run) stored_warn_of_running_clients(r.lock_delay_ms);
+    if (!r.given.dry_run && r.given.has_small_numbers) stored_warn_of_small_numbers(r.given.above);
+    if (!r.given.dry_run) stored_warn_of_high_tokens(r.made.group, r.made.groups, r.given.above);
+    if (!r.given.dry_run) stored_warn_of_running_clients(r.given.lock_delay_ms);
     if (r.revoked_s != 0) undone_tell_all_revoked(r.revoked_s);
     return EXIT_DONE;
 }
-
-#define AT(field) offsetof(struct recover, field)
-static const struct option_spec options[] = {
-    {0, "nodes", "ID,...", OPTION_TEXT, AT(nodes_text), 0, 0,
-     "ids of the new cluster's nodes (default: the same as before). A cluster of this node alone "
-     "works at once"},
-    STORED_LOCK_DELAY_OPTION(AT(lock_delay_ms)),
-    STORED_ABOVE_OPTION(AT(above)),
-    {0, "small-numbers", NULL, OPTION_FLAG, AT(has_small_numbers), 0, 0,
-     "do not take the next token from the date, for a cluster with [cluster] small_numbers"},
-    UNDONE_REVOKE_OPTION(AT(revokes)),
-    {0, "dry-run", NULL, OPTION_FLAG, AT(dry_run), 0, 0,
-     "only show what the directory has and what would be missing"},
-    {0, "yes", NULL, OPTION_FLAG, AT(yes), 0, 0, "do not ask for confirmation"},
-    {0},
-};
-
-const struct subcommand subcommand_cluster_recover = {
-    .name = "cluster recover",
-    .words = "DIR",
-    .summary = "after the loss of most disks: start a new cluster with the data of one node",
-    .options = options,
-    .help = "DIR is the data directory of a stopped node. No other node is contacted. The new "
-            "cluster has everything in the directory: keys, decisions, locks, leases and sessions. "
-            "New tokens and revisions are far above the old ones, so fencing still works. The "
-            "other nodes must start with empty data directories. If the power fails during the "
-            "recovery, run the command again.",
-    .example = "  $ conclave cluster recover /var/lib/conclave/data --dry-run\n"
-               "  $ conclave cluster recover /var/lib/conclave/data --nodes 2\n",
-    .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT,
-    .run = run_recover,
-    .names = NAMES_DIRECTORIES,
-};

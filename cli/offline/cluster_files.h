@@ -7,6 +7,7 @@
 #include "authority.h"
 #include "cli.h"
 #include "config.h"
+#include "key_subcommands.h"
 
 #define ADMINISTRATOR "admin" // the first administrator's name, and directory
 
@@ -14,16 +15,6 @@
 #define AUTHORITY_FILE "authority.pem"
 #define LISTENERS_FILE "listeners.pem"
 #define SECRET_FILE    "cluster.secret"
-
-#define DAY_MS   86400000ull
-#define VALID_MS (3650 * DAY_MS)
-#define VALID_OPTION(offset)                                                                       \
-    {                                                                                              \
-        0, "valid", "DURATION", OPTION_MS, offset, 1000, 2 * VALID_MS,                             \
-            "how long the credentials are valid (default 3650d)"                                   \
-    }
-#define DIRECTORY_OPTION(offset)                                                                   \
-    { 0, "dir", "DIR", OPTION_TEXT, offset, 0, 0, "made by cluster new (default: cluster)" }
 
 // Formats a path, which is valid until the end of the caller's block.
 #define PATH(...) files_format((char[PATH_MAX]){0}, __VA_ARGS__)

@@ -10,22 +10,6 @@
 #define VOTERS_FILE "voters.pem"
 #define BFT_SETTINGS                                                                               \
     "[consensus]\nprotocol = bft\nkey = " VOTER_FILE "\n\n[raft]\nlog_size = 64MiB\n\n"
-#define EXITS (1u << EXIT_SYSTEM)
-
-struct credentials_parameters {
-    const char *nodes, *id, *directory, *data_dir, *out;
-    uint64_t groups, valid_ms;
-    bool pre_shared;
-    unsigned bft; // the place in "raft|bft"
-    unsigned key; // AUTHORITY_KEYS: none was chosen
-    bool split;
-    bool never_founds;
-    const char *gateway_names; // for [security] gateways. NULL: none
-    struct gateway_parameters gateways;
-    struct new_voters voters;
-    char error[256];
-};
-#define AT(field) offsetof(struct credentials_parameters, field)
 
 static int print_file(bool made, const struct credentials_parameters *wanted, const char *path) {
     return made ? files_print((const char *[]){path, NULL}) : files_failed(wanted->error);
@@ -37,7 +21,8 @@ static bool make_directory(struct credentials_parameters *wanted, const char *pa
     return files_make_directory(path, "--dir", wanted->error);
 }
 
-// The status port gets the number of the node's UDP port, so that nodes on one machine have different ones.
+// The status port gets the number of the node's UDP port, so that nodes on one machine have
+// different ones.
 static char *config_text(const struct credentials_parameters *wanted, unsigned node,
                          const char *data_dir, uint16_t port) {
     char *text;
@@ -205,7 +190,7 @@ static bool check_gateways(struct credentials_parameters *wanted) {
     return usage_refuse("--names and --serve are for gateways: add --gateways ID@HOST,...");
 }
 
-static int run_cluster_new(struct cli *cli, struct args *args) {
+int cluster_new_main(struct cli *cli, struct args *args) {
     static struct config config;
     struct credentials_parameters wanted = {
         .directory = "cluster", .groups = 1, .valid_ms = VALID_MS, .key = AUTHORITY_KEYS};
@@ -341,7 +326,7 @@ static int extend_cluster(struct cli *cli, struct credentials_parameters *wanted
     return ends;
 }
 
-static int run_cluster_extend(struct cli *cli, struct args *args) {
+int cluster_extend_main(struct cli *cli, struct args *args) {
     static struct config model;
     struct credentials_parameters wanted = {.directory = "cluster", .valid_ms = VALID_MS};
     struct words words;
@@ -397,7 +382,7 @@ static int make_split(struct credentials_parameters *wanted, const char *name,
     return files_print(paths);
 }
 
-static int run_credentials_new(struct cli *cli, struct args *args) {
+int credentials_new_main(struct cli *cli, struct args *args) {
     struct credentials_parameters wanted = {
         .directory = "cluster/authority", .valid_ms = VALID_MS, .key = AUTHORITY_KEYS};
     struct words words;
@@ -413,7 +398,7 @@ static int run_credentials_new(struct cli *cli, struct args *args) {
     return print_file(make_client(&wanted, wanted.directory, name, path), &wanted, path);
 }
 
-static int run_credentials_node(struct cli *cli, struct args *args) {
+int credentials_node_main(struct cli *cli, struct args *args) {
     struct credentials_parameters wanted = {
         .directory = "cluster/authority", .out = "node.pem", .valid_ms = VALID_MS};
     struct words words;
@@ -428,122 +413,7 @@ static int run_credentials_node(struct cli *cli, struct args *args) {
                       &wanted, wanted.out);
 }
 
-static int run_credentials_secret(struct cli *cli, const struct words *words) {
+int credentials_secret_main(struct cli *cli, const struct words *words) {
     struct credentials_parameters wanted = {0};
     return print_file(authority_new_secret(words->word[0], wanted.error), &wanted, words->word[0]);
 }
-
-// ---------------------------------------------------------------- subcommands
-
-static const struct option_spec cluster_options[] = {
-    {0, "nodes", "ID@HOST:PORT,...", OPTION_TEXT, AT(nodes), 0, 0,
-     "the nodes, as in [cluster] nodes"},
-    {0, "dir", "DIR", OPTION_TEXT, AT(directory), 0, 0,
-     "the directory to create (default: cluster)"},
-    {0, "id", "ID", OPTION_TEXT, AT(id), 0, 0,
-     "the cluster's id (default: a random one). Give it to make keys for an open cluster that "
-     "exists"},
-    {0, "protocol", "raft|bft", OPTION_CHOICE, AT(bft), 0, 0,
-     "raft (default) survives crashes; bft (experimental) also survives a broken or captured "
-     "host, and needs at least 4 nodes"},
-    {0, "groups", "N", OPTION_NUMBER, AT(groups), 1, CONCLAVE_GROUPS_MAX,
-     "number of Raft groups (default 1)"},
-    {0, "data-dir", "DIR", OPTION_TEXT, AT(data_dir), 0, 0,
-     "of each node (default: /var/lib/conclave/data; on the loopback address, one below --dir)"},
-    {0, "pre-shared", NULL, OPTION_FLAG, AT(pre_shared), 0, 0,
-     "use pre-shared keys only, and no certificates"},
-    {0, "key-type", AUTHORITY_KEY_NAMES, OPTION_CHOICE, AT(key), 0, 0,
-     "of the authority and the administrator (default: ed25519)"},
-    {0, "gateways", "ID@HOST,...", OPTION_TEXT, AT(gateways.list), 0, 0,
-     "also create a directory for each of these gateways, as 'cluster gateway' does"},
-    GATEWAY_NAMES_OPTION(AT(gateways)),
-    GATEWAY_SERVE_OPTION(AT(gateways)),
-    VALID_OPTION(AT(valid_ms)),
-    {0},
-};
-const struct subcommand subcommand_cluster_new = {
-    .name = "cluster new",
-    .summary = "create the configurations and keys of a secure cluster",
-    .options = cluster_options,
-    .help =
-        "It creates a directory for each node, one for the first administrator, and one for "
-        "the authority that issues further credentials. The files *.crt beside them are public.",
-    .example = "  $ conclave cluster new --nodes 1@10.0.0.1:7100,2@10.0.0.2:7100,3@10.0.0.3:7100\n",
-    .exits = EXITS,
-    .run = run_cluster_new,
-};
-
-static const struct option_spec extend_options[] = {
-    DIRECTORY_OPTION(AT(directory)),
-    {0, "nodes", "ID@HOST:PORT,...", OPTION_TEXT, AT(nodes), 0, 0,
-     "the present members (default: ask the cluster)"},
-    {0, "data-dir", "DIR", OPTION_TEXT, AT(data_dir), 0, 0,
-     "of the new node (default: as the node in DIR with the highest id has it; on the loopback "
-     "address, one below --dir)"},
-    VALID_OPTION(AT(valid_ms)),
-    {0},
-};
-const struct subcommand subcommand_cluster_extend = {
-    .name = "cluster extend",
-    .words = "ID@HOST:PORT",
-    .summary = "create the configuration and keys of a further node of a secure cluster",
-    .options = extend_options,
-    .help =
-        "It creates DIR/node-ID, with the cluster's own secret and a certificate of its authority. "
-        "Then start the node, and run 'conclave member add'. Without --nodes, it asks the cluster "
-        "for its members and settings, by default at the nodes and as the administrator in DIR. If "
-        "none answers, it warns, and uses the file of the node in DIR with the highest id.",
-    .example = "  $ conclave cluster extend 4@10.0.0.4:7100\n",
-    .exits = EXITS,
-    .run = run_cluster_extend,
-};
-
-#define CLIENT_OPTIONS 3 // the first ones, which are not for nodes
-static const struct option_spec file_options[] = {
-    {0, "split", NULL, OPTION_FLAG, AT(split), 0, 0,
-     "create the directory NAME, or --out, with tls.key, tls.crt and ca.crt, which clients of "
-     "gateways can also use"},
-    {0, "key-type", AUTHORITY_KEY_NAMES, OPTION_CHOICE, AT(key), 0, 0,
-     "default: ed25519, which gRPC's libraries for Java and Python cannot use; with --split, p256"},
-    {0, "pre-shared", NULL, OPTION_FLAG, AT(pre_shared), 0, 0,
-     "make a pre-shared key, even if the authority has a certificate"},
-    {0, "authority", "DIR", OPTION_TEXT, AT(directory), 0, 0,
-     "made by cluster new (default: cluster/authority)"},
-    {0, "out", "FILE", OPTION_TEXT, AT(out), 0, 0,
-     "the file to create, or - for standard output (default: NAME.pem, or node.pem)"},
-    VALID_OPTION(AT(valid_ms)),
-    {0},
-};
-const struct subcommand subcommand_credentials_new = {
-    .name = "credentials new",
-    .words = "NAME",
-    .summary = "create a file with credentials for a client",
-    .options = file_options,
-    .help = "The client names the file in CONCLAVE_CREDENTIALS. It may do nothing until 'conclave "
-            "identity set' gives NAME a role.",
-    .example = "  $ conclave credentials new billing\n  billing.pem\n",
-    .exits = EXITS,
-    .run = run_credentials_new,
-};
-const struct subcommand subcommand_credentials_node = {
-    .name = "credentials node",
-    .words = "ID",
-    .summary = "create the certificate of a further node, or renew one",
-    .options = file_options + CLIENT_OPTIONS,
-    .help = "A running node reads the file again when it is replaced. 'conclave cluster extend' "
-            "creates all files of a new node.",
-    .example = "  $ conclave credentials node 4\n  node.pem\n",
-    .exits = EXITS,
-    .run = run_credentials_node,
-};
-const struct subcommand subcommand_credentials_secret = {
-    .name = "credentials secret",
-    .words = "FILE",
-    .summary = "create a new secret for the nodes of a cluster",
-    .help =
-        "docs/operating/rotating.md explains how it replaces the old one while the cluster serves.",
-    .example = "  $ conclave credentials secret new.secret\n  new.secret\n",
-    .exits = EXITS,
-    .run_words = run_credentials_secret,
-    .names = NAMES_FILES,
-};

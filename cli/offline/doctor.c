@@ -40,7 +40,7 @@ static enum verdict verdict_of(const struct recovery *found) {
     return found->unfinished ? UNFINISHED : verdict;
 }
 
-static int run_doctor(struct cli *cli, const struct words *words) {
+int doctor_main(struct cli *cli, const struct words *words) {
     struct recovery found;
     char error[RECOVERY_ERROR];
     const char *directory = words->word[0];
@@ -61,17 +61,3 @@ static int run_doctor(struct cli *cli, const struct words *words) {
     }
     return verdict <= COPIED ? EXIT_DONE : EXIT_DAMAGED;
 }
-
-const struct subcommand subcommand_doctor = {
-    .name = "doctor",
-    .words = "DIR",
-    .summary = "check the data directory of a stopped node, and say what to do",
-    .help = "Reads the snapshot and the log as a start would, and changes nothing. In JSON, "
-            "\"verdict\" is healthy, copied, "
-            "repairable (by the other nodes), damaged or unfinished. A running node checks its own "
-            "files: see [wal] scrub.",
-    .example = "  $ conclave doctor /var/lib/conclave/data\n",
-    .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
-    .run_words = run_doctor,
-    .names = NAMES_DIRECTORIES,
-};

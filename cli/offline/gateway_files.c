@@ -253,12 +253,6 @@ json_t *gateway_files_json(const struct gateway_parameters *wanted, const char *
 
 // ---------------------------------------------------------------- cluster gateway
 
-struct gateway_addition {
-    const char *directory, *nodes, *out;
-    struct gateway_parameters gateways;
-};
-#define AT(field) offsetof(struct gateway_addition, field)
-
 static bool check_nodes(const char *nodes) {
     const char *item;
     size_t length;
@@ -328,7 +322,7 @@ static int add_gateways(const struct gateway_addition *addition, const struct co
     return EXIT_DONE;
 }
 
-static int run_gateway(struct cli *cli, struct args *args) {
+int cluster_gateway_main(struct cli *cli, struct args *args) {
     static struct config model;
     struct gateway_addition addition = {"cluster", .gateways.valid_ms = VALID_MS};
     struct gateway_parameters *wanted = &addition.gateways;
@@ -362,34 +356,9 @@ static int run_gateway(struct cli *cli, struct args *args) {
     return ends;
 }
 
-static const struct option_spec gateway_options[] = {
-    DIRECTORY_OPTION(AT(directory)),
-    GATEWAY_NAMES_OPTION(AT(gateways)),
-    GATEWAY_SERVE_OPTION(AT(gateways)),
-    {0, "identity", "NAME", OPTION_TEXT, AT(gateways.identity), 0, 0,
-     "of the gateway. Any other than the default, " GATEWAY_IDENTITY
-     ", must be in the nodes' [security] gateways"},
-    {0, "nodes", "ID@HOST:PORT,...", OPTION_TEXT, AT(nodes), 0, 0,
-     "the present members (default: ask the cluster at --endpoints, or else take the list of the "
-     "node in DIR with the highest id)"},
-    VALID_OPTION(AT(gateways.valid_ms)),
-    {0},
-};
-const struct subcommand subcommand_cluster_gateway = {
-    .name = "cluster gateway",
-    .words = "ID@HOST,...",
-    .summary = "create the configuration and keys of gateways for a secure cluster",
-    .options = gateway_options,
-    .help = "It creates DIR/gateway-ID with all that the gateway needs. Clients reach it at HOST, "
-            "a name or an address. The cluster need not run yet, and no node needs a restart.",
-    .example = "  $ conclave cluster gateway 1@10.0.0.11,2@10.0.0.12 --names etcd.example\n",
-    .exits = 1u << EXIT_SYSTEM,
-    .run = run_gateway,
-};
-
 // ---------------------------------------------------------------- cluster listener
 
-static int run_listener(struct cli *cli, struct args *args) {
+int cluster_listener_main(struct cli *cli, struct args *args) {
     struct gateway_addition addition = {"cluster", .out = "listener.pem",
                                         .gateways.valid_ms = VALID_MS};
     struct authority_hosts hosts = {0};
@@ -406,22 +375,3 @@ static int run_listener(struct cli *cli, struct args *args) {
                                    addition.gateways.valid_ms / 1000, addition.out, error);
     return made ? files_print((const char *[]){addition.out, NULL}) : files_failed(error);
 }
-
-static const struct option_spec listener_options[] = {
-    DIRECTORY_OPTION(AT(directory)),
-    {0, "out", "FILE", OPTION_TEXT, AT(out), 0, 0,
-     "the file to create, or - for standard output (default: listener.pem)"},
-    VALID_OPTION(AT(gateways.valid_ms)),
-    {0},
-};
-const struct subcommand subcommand_cluster_listener = {
-    .name = "cluster listener",
-    .words = "HOST...",
-    .summary = "create the certificate of a gateway's listeners, for these names and addresses",
-    .options = listener_options,
-    .help = "The file serves as both [tls] certificate and key. Clients verify it with "
-            "DIR/listeners.crt. 'conclave credentials renew' renews it with the same names.",
-    .example = "  $ conclave cluster listener etcd.example 10.0.0.11\n  listener.pem\n",
-    .exits = 1u << EXIT_SYSTEM,
-    .run = run_listener,
-};

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cluster_files.h"
+#include "data_subcommands.h"
 #include "offline.h"
 #include "stored.h"
 
@@ -32,44 +33,6 @@ void capture_pipe_close(struct capture_pipe *pipe);
 // ---------------------------------------------------------------- gateway_files.c
 // The directory of a gateway: its configuration, its credentials, the certificate of its listeners,
 // and the authorities of its clients. The directory never has the key of a CA.
-
-#define GATEWAYS_MAX        64u // of one command
-#define GATEWAY_SERVE_WORDS "both|etcd|redis|zookeeper|consul"
-
-struct gateway_parameters { // describes the gateways whose directories are to be made
-    const char *list;       // "ID@HOST,..."
-    const char *names;      // "HOST,...", for the listeners of all gateways. NULL: none
-    const char *identity;   // NULL: GATEWAY_IDENTITY
-    const char *serve;      // "PROTOCOL,...". NULL: both
-    uint64_t valid_ms;
-    // Of the cluster.
-    const char *endpoints;
-    uint64_t cluster; // 0: not known
-    uint64_t groups;
-    bool pre_shared; // it has pre-shared keys instead of certificates
-
-    uint32_t count;        // gateway_files_check() sets these
-    uint32_t protocols;    // one bit for each enum registry_protocol
-    struct gateway_place { // an element of `list`
-        uint16_t id;
-        char host[AUTHORITY_HOST_BYTES];
-    } places[GATEWAYS_MAX];
-};
-
-// `offset` is that of a struct gateway_parameters.
-#define GATEWAY_NAMES_OPTION(offset)                                                               \
-    {                                                                                              \
-        0, "names", "HOST,...", OPTION_TEXT,                                                       \
-            (offset) + offsetof(struct gateway_parameters, names), 0, 0,                           \
-            "further names and addresses by which clients reach a gateway"                         \
-    }
-#define GATEWAY_SERVE_OPTION(offset)                                                               \
-    {                                                                                              \
-        0, "serve", GATEWAY_SERVE_WORDS, OPTION_TEXT,                                              \
-            (offset) + offsetof(struct gateway_parameters, serve), 0, 0,                           \
-            "whose clients a gateway serves, separated by commas (default: both, which is "        \
-            "etcd,redis)"                                                                          \
-    }
 
 // Reads `list`, `names` and `serve`. False: an error was printed.
 bool gateway_files_check(struct gateway_parameters *wanted);
@@ -104,13 +67,6 @@ enum conclave_status running_cluster_ask(struct cli *cli, const char *directory,
 // ---------------------------------------------------------------- undone.c
 // A restore or a recovery goes back to an older state, and so undoes later revocations. These
 // functions tell the operator.
-
-// `offset` is that of a bool.
-#define UNDONE_REVOKE_OPTION(offset)                                                               \
-    {                                                                                              \
-        0, "revoke-credentials", NULL, OPTION_FLAG, offset, 0, 0,                                  \
-            "revoke all credentials of clients and administrators that were issued so far"         \
-    }
 
 // Warns on standard error. The state is from `when_s`; 0: that is not known.
 void undone_warn(const struct recovery_group *groups, uint32_t count, int64_t when_s);

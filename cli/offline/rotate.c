@@ -19,9 +19,7 @@ enum { OF_CLUSTER, OF_LISTENERS, AUTHORITIES };
 static const char *const authority_files[AUTHORITIES] = {AUTHORITY_FILE, LISTENERS_FILE};
 
 struct rotation_walk {
-    const char *directory; // the value of --dir or --authority
-    uint64_t valid_ms;
-    unsigned key;
+    struct rotation_options given;
     enum rotation_step step; // 0: a renewal
     struct {
         char current[PATH_MAX], old[PATH_MAX], new[PATH_MAX];
@@ -31,7 +29,6 @@ struct rotation_walk {
     struct records changed;
     bool has_failed;
 };
-#define AT(field) offsetof(struct rotation_walk, field)
 
 // ---------------------------------------------------------------- files
 
@@ -72,7 +69,7 @@ static enum renewal_result visit_file(struct rotation_walk *walk, const char *pa
         result =
             combine_results(result, walk->step ? rotation_apply(rotation, walk->step, path, error)
                                                : renewal_renew(rotation->authority, path,
-                                                               walk->valid_ms / 1000, error));
+                                                               walk->given.valid_ms / 1000, error));
     }
     if (result == RENEWAL_CHANGED) cell_text(records_add(&walk->changed), path);
     if (result == RENEWAL_FAILED) (void)files_failed(error);
@@ -122,24 +119,24 @@ static void visit_words(struct rotation_walk *walk, char **words, int count) {
             RENEWAL_FOREIGN)
             continue;
         output_error("system", "%s has no %s of the authority in %s, so it was left alone.", path,
-                     walk->step ? "certificate" : "key with a certificate", walk->directory);
+                     walk->step ? "certificate" : "key with a certificate", walk->given.directory);
         walk->has_failed = true;
     }
 }
 
 // ---------------------------------------------------------------- credentials renew
 
-static int run_renew(struct cli *cli, struct args *args) {
-    struct rotation_walk walk = {"cluster/authority"};
+int credentials_renew_main(struct cli *cli, struct args *args) {
+    struct rotation_walk walk = {.given.directory = "cluster/authority"};
     struct words words;
-    int ends = cli_read(cli, args, &walk, &words);
+    int ends = cli_read(cli, args, &walk.given, &words);
     if (ends >= 0) return ends;
-    walk_begin(&walk, walk.directory);
+    walk_begin(&walk, walk.given.directory);
     if (!walk.authorities[OF_CLUSTER].exists && !walk.authorities[OF_LISTENERS].exists) {
         output_error("usage",
                      "%s has no " AUTHORITY_FILE ": give --authority the directory 'authority' "
                      "that 'conclave cluster new' has made.",
-                     walk.directory);
+                     walk.given.directory);
         records_end(&walk.changed);
         return EXIT_USAGE;
     }
@@ -148,32 +145,11 @@ static int run_renew(struct cli *cli, struct args *args) {
     return walk.has_failed ? EXIT_SYSTEM : EXIT_DONE;
 }
 
-static const struct option_spec renew_options[] = {
-    {0, "authority", "DIR", OPTION_TEXT, AT(directory), 0, 0,
-     "made by cluster new (default: cluster/authority)"},
-    {0, "valid", "DURATION", OPTION_MS, AT(valid_ms), 1000, 2 * VALID_MS,
-     "how long the certificates are valid (default: as long as the old ones were)"},
-    {0},
-};
-const struct subcommand subcommand_credentials_renew = {
-    .name = "credentials renew",
-    .words = "FILE...",
-    .summary = "give the files of nodes, gateways or clients new keys and certificates",
-    .options = renew_options,
-    .help = "It replaces each FILE, and keeps the names and the kind of key. A directory stands "
-            "for its files *.pem and *.crt. The old certificates stay valid until they end or are "
-            "revoked. Pre-shared keys cannot be renewed.",
-    .example = "  $ conclave credentials renew cluster/gateway-1\n"
-               "  cluster/gateway-1/gateway.pem\n  cluster/gateway-1/listener.pem\n",
-    .exits = 1u << EXIT_SYSTEM,
-    .run = run_renew,
-    .names = NAMES_FILES,
-};
-
 // ---------------------------------------------------------------- cluster rotate
 
-#define STATE(walk)           PATH("%s/authority/rotation", (walk)->directory)
-#define STEP_FILE(walk, step) PATH("%s/authority/rotation/step-%d", (walk)->directory, (int)(step))
+#define STATE(walk) PATH("%s/authority/rotation", (walk)->given.directory)
+#define STEP_FILE(walk, step)                                                                      \
+    PATH("%s/authority/rotation/step-%d", (walk)->given.directory, (int)(step))
 
 // Each step leaves an empty file, and step 0 is the making of the new keys. -1: there is none.
 static int last_step(const struct rotation_walk *walk) {
@@ -192,12 +168,13 @@ static bool begins_rotation(int step, int last) {
 
 static bool check_step(const struct rotation_walk *walk, int last) {
     const int step = (int)walk->step;
-    if (walk->key != AUTHORITY_KEYS && step != ROTATION_TRUST)
+    if (walk->given.key != AUTHORITY_KEYS && step != ROTATION_TRUST)
         return usage_refuse("--key-type belongs to step 1, which makes the new authority.");
     if (begins_rotation(step, last) || (last >= 0 && (step == last || step == last + 1)))
         return true;
     if (last <= 0 || last == ROTATION_END)
-        return usage_refuse("No rotation is under way in %s: begin with step 1.", walk->directory);
+        return usage_refuse("No rotation is under way in %s: begin with step 1.",
+                            walk->given.directory);
     return usage_refuse("The last step was %d. Repeat it, or go on with step %d when its files are "
                         "in use everywhere.",
                         last, last + 1);
@@ -209,7 +186,7 @@ static bool prepare(const struct rotation_walk *walk, char error[256]) { // make
     bool made = files_make_directory(STATE(walk), "--dir", error);
     for (int i = 0; made && i < AUTHORITIES; i++)
         made = !walk->authorities[i].exists ||
-               rotation_prepare(&walk->authorities[i].rotation, walk->key, error);
+               rotation_prepare(&walk->authorities[i].rotation, walk->given.key, error);
     if (!made) files_remove_directory(STATE(walk));
     return made && record_step_done(walk, 0, error);
 }
@@ -245,61 +222,38 @@ static int take_step(struct rotation_walk *walk, const struct words *words, int 
     char error[256];
     if ((begins_rotation((int)walk->step, last) && !prepare(walk, error)) || !advance(walk, error))
         return files_failed(error);
-    (void)visit_directory(walk, walk->directory, 1);
+    (void)visit_directory(walk, walk->given.directory, 1);
     visit_words(walk, words->word + 1, words->count - 1);
     if (!walk->has_failed && !record_step_done(walk, (int)walk->step, error))
         return files_failed(error);
     print_step(walk);
     (void)fflush(stdout);
-    if (!files_have_model(walk->directory))
+    if (!files_have_model(walk->given.directory))
         output_error("warning",
                      "%s has no directories of nodes, so each step must name the file node.pem of "
                      "every node.",
-                     walk->directory);
+                     walk->given.directory);
     if (!walk->has_failed) return EXIT_DONE;
     return fail_with(EXIT_SYSTEM, "system", "Step %d is not complete. Correct that, and repeat it.",
                      (int)walk->step);
 }
 
-static int run_rotate(struct cli *cli, struct args *args) {
-    struct rotation_walk walk = {"cluster", .key = AUTHORITY_KEYS};
+int cluster_rotate_main(struct cli *cli, struct args *args) {
+    struct rotation_walk walk = {.given = {"cluster", .key = AUTHORITY_KEYS}};
     struct words words;
     uint64_t step;
     char error[256];
-    int ends = cli_read(cli, args, &walk, &words);
+    int ends = cli_read(cli, args, &walk.given, &words);
     if (ends >= 0) return ends;
     if (!parse_number("STEP", words.word[0], ROTATION_TRUST, ROTATION_END, &step) ||
-        !files_check_authority(walk.directory))
+        !files_check_authority(walk.given.directory))
         return EXIT_USAGE;
     walk.step = (enum rotation_step)step;
     const int last = last_step(&walk);
     if (!check_step(&walk, last)) return EXIT_USAGE;
-    if (!files_complete(walk.directory, error)) return files_failed(error);
-    walk_begin(&walk, PATH("%s/authority", walk.directory));
+    if (!files_complete(walk.given.directory, error)) return files_failed(error);
+    walk_begin(&walk, PATH("%s/authority", walk.given.directory));
     ends = take_step(&walk, &words, last);
     records_end(&walk.changed);
     return ends;
 }
-
-static const struct option_spec rotate_options[] = {
-    DIRECTORY_OPTION(AT(directory)),
-    {0, "key-type", AUTHORITY_KEY_NAMES, OPTION_CHOICE, AT(key), 0, 0,
-     "of the new authority, in step 1 (default: that of the old one)"},
-    {0},
-};
-const struct subcommand subcommand_cluster_rotate = {
-    .name = "cluster rotate",
-    .words = "STEP [FILE...]",
-    .summary = "replace the authority of a secure cluster, in four steps",
-    .options = rotate_options,
-    .help = "Each step changes the files of all nodes and gateways in DIR, and each FILE of a "
-            "client. A directory stands for its files *.pem and *.crt. In step 1, all trust a new "
-            "authority. In step 2, clients get new certificates, and in step 3 nodes and "
-            "listeners. In step 4, the old authority is no longer trusted. Copy the files to their "
-            "hosts after each step. You can repeat the last step for a file that you have "
-            "forgotten. docs/operating/rotating.md has the commands.",
-    .example = "  $ conclave cluster rotate 1 billing.pem\n",
-    .exits = 1u << EXIT_SYSTEM,
-    .run = run_rotate,
-    .names = NAMES_FILES,
-};

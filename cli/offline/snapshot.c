@@ -13,7 +13,7 @@ static enum exit_status read_failed(const char *path, enum recovery_result resul
 
 // ---------------------------------------------------------------- inspect
 
-static int run_inspect(struct cli *cli, const struct words *words) {
+int snapshot_inspect_main(struct cli *cli, const struct words *words) {
     struct backup_summary summary;
     char error[RECOVERY_ERROR];
     enum recovery_result result = backup_inspect(words->word[0], &summary, error);
@@ -23,27 +23,7 @@ static int run_inspect(struct cli *cli, const struct words *words) {
     return EXIT_DONE;
 }
 
-const struct subcommand subcommand_snapshot_inspect = {
-    .name = "snapshot inspect",
-    .words = "FILE",
-    .summary = "check a backup, and show what it contains",
-    .help =
-        "Checks all checksums and loads the whole state, as a restore would. No cluster is needed. "
-        "The state of a later release cannot be loaded, and a warning says so. "
-        "FILE can also be a pipe, or - for standard input.",
-    .example = "  $ conclave snapshot inspect monday.backup -w table\n",
-    .exits = 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
-    .run_words = run_inspect,
-    .names = NAMES_FILES,
-};
-
 // ---------------------------------------------------------------- restore
-
-struct restore {
-    const char *config;
-    bool drop_leases, revokes, accepts_outdated;
-    uint64_t lock_delay_ms, above;
-};
 
 // False: an error was printed.
 static bool read_config(const char *path, struct config *config) {
@@ -118,9 +98,9 @@ static void tell_level(const struct backup_target *target, const struct backup_s
                   FEATURE_LEVEL_NEWEST);
 }
 
-static int run_restore(struct cli *cli, struct args *args) {
+int snapshot_restore_main(struct cli *cli, struct args *args) {
     static struct config config;
-    struct restore restore = {0};
+    struct restore_options restore = {0};
     struct backup_summary restored;
     struct words words;
     char error[RECOVERY_ERROR];
@@ -162,33 +142,3 @@ static int run_restore(struct cli *cli, struct args *args) {
         undone_warn(restored.group, restored.groups, restored.taken_s);
     return EXIT_DONE;
 }
-
-static const struct option_spec restore_options[] = {
-    {0, "config", "FILE", OPTION_TEXT, offsetof(struct restore, config), 0, 0,
-     "the configuration of the node on this machine"},
-    {0, "drop-leases", NULL, OPTION_FLAG, offsetof(struct restore, drop_leases), 0, 0,
-     "leave out all leases, with their locks, leaderships and keys"},
-    STORED_LOCK_DELAY_OPTION(offsetof(struct restore, lock_delay_ms)),
-    STORED_ABOVE_OPTION(offsetof(struct restore, above)),
-    {0, "accept-outdated", NULL, OPTION_FLAG, offsetof(struct restore, accepts_outdated), 0, 0,
-     "restore a backup that was saved without a leader. It needs --above too"},
-    UNDONE_REVOKE_OPTION(offsetof(struct restore, revokes)),
-    {0},
-};
-
-const struct subcommand subcommand_snapshot_restore = {
-    .name = "snapshot restore",
-    .words = "FILE",
-    .summary = "start a new cluster with a backup",
-    .options = restore_options,
-    .help = "Run this on one node only. It writes the data directory that the configuration names, "
-            "which must be empty. The "
-            "other nodes start with empty directories. Nodes, addresses and the cluster id may "
-            "differ from the old ones, but "
-            "the number of groups may not. New tokens and revisions are far above the old ones, so "
-            "fencing still works. FILE can also be a pipe, or - for standard input.",
-    .example = "  $ conclave snapshot restore monday.backup --config /etc/conclave/node.ini\n",
-    .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
-    .run = run_restore,
-    .names = NAMES_FILES,
-};

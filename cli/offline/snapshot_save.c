@@ -1,5 +1,5 @@
-// conclave snapshot save: saves a backup of a running cluster. A build without the server has this
-// subcommand too.
+// conclave snapshot save: saves a backup of a running cluster. conclave-tools condenses the backup
+// and loads it as a test. Where that program is not installed, `conclave` saves it without either.
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -164,6 +164,7 @@ const struct subcommand subcommand_snapshot_save = {
                "  $ conclave snapshot save - | gzip > monday.backup.gz\n"
                "  $ conclave snapshot save rescue.backup --without-leader\n",
     .exits = 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED,
+    .program = &program_tools,
     .run = run_save,
     .names = NAMES_FILES,
 };

@@ -22,19 +22,6 @@ enum exit_status stored_failed(const char *path, const char *between, enum recov
 // what open() has just returned for `path`.
 enum exit_status stored_check_node_directory(int directory, const char *path);
 
-// Options of `snapshot restore` and `cluster recover`. `offset` is that of a uint64_t.
-#define STORED_LOCK_DELAY_OPTION(offset)                                                           \
-    {                                                                                              \
-        0, "lock-delay", "DURATION", OPTION_MS, offset, 0, RECOVERY_CLOSED_MS_MAX,                 \
-            "the new cluster grants no lock for this time. Give the longest TTL of the clients "   \
-            "that keep running"                                                                    \
-    }
-#define STORED_ABOVE_OPTION(offset)                                                                \
-    {                                                                                              \
-        0, "above", "TOKEN", OPTION_NUMBER, offset, 0, NUMBER_CLOCK_MAX,                           \
-            "continue above this token or revision. Needed if the old nodes have warned that "     \
-            "their tokens are ahead of the clock"                                                  \
-    }
 // Warns if the new cluster begins further ahead of the clock than the next restore would.
 void stored_warn_of_high_tokens(const struct recovery_group *groups, uint32_t count,
                                 uint64_t above);

@@ -47,7 +47,7 @@ static enum exit_status hold_in(const char *path) {
     return status;
 }
 
-static int run_hold(struct cli *cli, const struct words *words) {
+int upgrade_hold_main(struct cli *cli, const struct words *words) {
     enum exit_status status = hold_in(words->word[0]);
     if (status != EXIT_DONE) return (int)status;
     if (output_manner.format == OUTPUT_JSON)
@@ -57,18 +57,3 @@ static int run_hold(struct cli *cli, const struct words *words) {
                    "conclave upgrade confirm.");
     return EXIT_DONE;
 }
-
-const struct subcommand subcommand_upgrade_hold = {
-    .name = "upgrade hold",
-    .words = "DIR",
-    .summary = "keep the way back to the old release open",
-    .help = "Run it on each node's host, before you restart the node with a new release. DIR is "
-            "the node's data directory, and the node may be running. The feature level then does "
-            "not rise until you run `upgrade confirm`, and each node can return to the old "
-            "release with a restart. The command creates the file " HOLD_FILE " in DIR. To let "
-            "the level rise by itself again, delete that file on all nodes.",
-    .example = "  $ sudo conclave upgrade hold /var/lib/conclave/data\n",
-    .exits = 1u << EXIT_ABSENT,
-    .run_words = run_hold,
-    .names = NAMES_DIRECTORIES,
-};

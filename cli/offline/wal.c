@@ -149,7 +149,7 @@ static enum exit_status describe_segment(const char *path, const struct segment 
         "is damaged. Run conclave doctor on its directory to see whether the node needs this part");
 }
 
-static int run_inspect(struct cli *cli, struct args *args) {
+int wal_inspect_main(struct cli *cli, struct args *args) {
     struct segment segment = {0};
     struct words words;
     bool entries = false;
@@ -160,24 +160,3 @@ static int run_inspect(struct cli *cli, struct args *args) {
     free(segment.bytes);
     return (int)status;
 }
-
-static const struct option_spec options[] = {
-    {0, "entries", NULL, OPTION_FLAG, 0, 0, 0,
-     "print one line for each entry instead, and for each command of a pack. Values are not shown"},
-    {0},
-};
-
-const struct subcommand subcommand_wal_inspect = {
-    .name = "wal inspect",
-    .words = "FILE",
-    .summary = "show what one file of the log contains",
-    .options = options,
-    .help = "Each line is a run of batches: intact, damaged, or old (left from an earlier use of "
-            "the file). Damage after the "
-            "last intact batch looks like an interrupted write; only conclave doctor can tell them "
-            "apart. The command changes nothing.",
-    .example = "  $ conclave wal inspect /var/lib/conclave/data/wal-00.seg -w table\n",
-    .exits = 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
-    .run = run_inspect,
-    .names = NAMES_FILES,
-};

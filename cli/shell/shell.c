@@ -100,8 +100,12 @@ static _Noreturn void run_here(const struct shell *shell, char **words, int coun
     (void)signal(SIGINT, behind ? SIG_IGN : SIG_DFL);
     if (behind) take_input_away();
     struct cli cli = {.subcommands = shell->cli->subcommands,
+                      .program = shell->cli->program,
+                      .work = shell->cli->work,
+                      .network.driver = shell->cli->network.driver,
                       .endpoints = shell->cli->endpoints,
-                      .timeout_ms = shell->cli->timeout_ms};
+                      .timeout_ms = shell->cli->timeout_ms,
+                      .is_shell_line = true};
     int status = cli_main(&cli, count, words);
     (void)fflush(stdout);
     _exit(status);
@@ -326,6 +330,9 @@ static int run_shell(struct cli *cli, struct args *args) {
     if (cli->network.options.eal)
         return usage_error("The shell runs several processes, which cannot share a DPDK port: "
                            "use --eal with single subcommands.");
+    // Credentials from a pipe stay in this process's memory, which a line loses if it hands over.
+    if (network_has_piped_credentials(&cli->network)) ends = program_prefer(cli, &program_tools);
+    if (ends >= 0) return ends;
     if (cli->network.credentials &&
         setenv("CONCLAVE_CREDENTIALS", cli->network.credentials, 1) != 0)
         output_no_memory();

@@ -3,7 +3,7 @@
 // A subcommand belongs here if the public API of libconclave is enough for it. It may use cli/base,
 // cli/guard to hold a lock while a command runs, client/announce, protocol/names to resolve host
 // names, and monitor/ to evaluate the nodes' reports. It may not use the server's modules. Declare
-// a new subcommand below, and list it in main.c.
+// a new subcommand below, and list it in cli/list.c.
 #ifndef CONCLAVE_CLI_SUBCOMMANDS_H
 #define CONCLAVE_CLI_SUBCOMMANDS_H
 
@@ -24,6 +24,7 @@ extern const struct subcommand subcommand_lock, subcommand_locks, subcommand_rel
     subcommand_identity_remove, subcommand_identity_revoke, subcommand_identity_revocations,
     subcommand_upgrade_status, subcommand_upgrade_confirm, subcommand_member_ok_to_stop,
     subcommand_proof_get, subcommand_proof_verify, subcommand_gateway_list,
-    subcommand_gateway_forget, subcommand_internal_list, subcommand_internal_del;
+    subcommand_gateway_forget, subcommand_internal_list, subcommand_internal_del,
+    subcommand_credentials_show;
 
 #endif

@@ -3,9 +3,9 @@ transcript_runner = find_program('run.py')
 foreach name : ['usage', 'help', 'unreachable', 'lock', 'queue', 'lost', 'lease', 'status',
     'contradictions', 'terminal', 'dev', 'shell', 'shared', 'force', 'elect', 'keys', 'txn', 'watch', 'groups', 'trace', 'recover',
     'guard', 'container', 'holders', 'backup', 'taken', 'leftovers', 'unkillable', 'import', 'large',
-    'key_files']
+    'key_files', 'programs']
   test('transcript_' + name, transcript_runner, args: [conclave_cli, files(name + '.txt')],
-    suite: ['transcript'] + (name in ['lock', 'elect', 'keys', 'txn', 'watch'] ? [] : ['ci']), timeout: 180, priority: 5)
+    suite: ['transcript'] + (name in ['lock', 'elect', 'keys', 'txn', 'watch', 'programs'] ? [] : ['ci']), timeout: 180, priority: 5)
 endforeach
 test('transcript_upgrade', transcript_runner, args: [conclave_cli, files('upgrade.txt')],
   suite: ['transcript', 'ci'], timeout: 180, priority: 5)

@@ -11,5 +11,5 @@ gateway_import_dep = declare_dependency(dependencies: import_uses, include_direc
     'zookeeper/acls.c', 'zookeeper/comparison.c', 'zookeeper/crawl.c', 'zookeeper/ensemble.c',
     'zookeeper/from_zookeeper.c', 'zookeeper/questions.c', 'zookeeper/storing.c', 'zookeeper/surplus.c',
     'zookeeper/verdict.c', 'zookeeper/znodes.c',
-    cli_base_sources, cli_without_dpdk_source, include_directories: inc_import, dependencies: import_uses))
+    cli_base_sources, include_directories: inc_import, dependencies: import_uses))
 import_main = files('main.c')

@@ -9,5 +9,5 @@ qualify_pure_dep = declare_dependency(include_directories: qualify_includes, dep
 qualify_dep = declare_dependency(dependencies: [qualify_pure_dep, host_dep, port_dpdk_dep],
   link_with: static_library('qualify', 'qualify.c', 'run.c', 'run_open.c', 'steps.c', 'exchange.c', 'locker.c',
     'measure_network.c', 'measure_disk.c', 'measure_cpus.c', 'measure_locks.c', 'temporary.c',
-    include_directories: [inc_public, inc_engine, inc_cli_base, inc_library],
+    include_directories: [inc_public, inc_engine, inc_cli_base, inc_cli_delegated, inc_library],
     dependencies: [qualify_pure_dep, host_dep]))

@@ -1,4 +1,4 @@
-// The command line of conclave qualify. See qualify.h.
+// conclave qualify: measures, and prints the report. See qualify.h.
 #include "qualify.h"
 
 #include <ctype.h>
@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "host_subcommands.h"
 #include "print.h"
 #include "run.h"
 
@@ -16,24 +17,6 @@
 #define WAIT_MS 65000u
 #define TIME_MS 30000u
 static_assert((WAIT_MS + TIME_MS) * MS_NS + RUN_SPARE_NS <= 115 * SECOND_NS, "as the help says");
-
-struct qualify_options {
-    const char *config, *html;
-    uint64_t wait_ms, time_ms;
-    bool strict;
-};
-
-#define AT(field) offsetof(struct qualify_options, field)
-static const struct option_spec options[] = {
-    {0, "config", "FILE", OPTION_TEXT, AT(config), 0, 0, "the configuration of this host's node"},
-    {0, "html", "FILE", OPTION_TEXT, AT(html), 0, 0, "also write the report as a page with plots"},
-    {0, "wait", "DURATION", OPTION_MS, AT(wait_ms), 1000, 3600000,
-     "how long to wait for the other hosts (default 65s)"},
-    {0, "time", "DURATION", OPTION_MS, AT(time_ms), 1000, 600000,
-     "how long to measure, 1s to 10m; the shortest of all hosts counts (default 30s)"},
-    {0, "strict", NULL, OPTION_FLAG, AT(strict), 0, 0, "also fail if something could be better"},
-    {0},
-};
 
 static bool read_config(struct config *config, const char *path) {
     static struct config_errors errors;
@@ -97,7 +80,7 @@ static int measure(struct qualify_run *run, struct gathered *gathered) {
     return EXIT_SIGNAL_BASE + number;
 }
 
-static int run_qualify(struct cli *cli, struct args *args) {
+int qualify_main(struct cli *cli, struct args *args) {
     static struct qualify_run run;
     static struct qualify_report report;
     static struct gathered gathered;
@@ -121,18 +104,3 @@ static int run_qualify(struct cli *cli, struct args *args) {
     bool fails = report_grade(&report) >= (given.strict ? GRADE_IMPROVABLE : GRADE_BROKEN);
     return fails ? EXIT_UNHEALTHY : EXIT_DONE;
 }
-
-const struct subcommand subcommand_qualify = {
-    .name = "qualify",
-    .summary = "measure what the hosts of a future cluster can do",
-    .options = options,
-    .help = "Start it on all hosts within a minute, before their nodes run. With the configured "
-            "port, CPUs, idle policy and disk, it measures round trips and loss, synced writes, "
-            "pauses of the CPUs, and locks in a temporary cluster. Each host prints the whole "
-            "report, with what to change. With the default times it ends within two minutes. It "
-            "changes no data directory. It exits with 15 if something is broken, and with 8 beside "
-            "a running node.",
-    .example = "  $ sudo conclave qualify --config /etc/conclave/node.ini --html report.html\n",
-    .exits = 1u << EXIT_SYSTEM | 1u << EXIT_REFUSED | 1u << EXIT_UNHEALTHY,
-    .run = run_qualify,
-};

@@ -15,6 +15,7 @@
 
 #include "cli.h"
 
-extern const struct subcommand subcommand_qualify;
+// Its options and its help are in cli/delegated/host_subcommands.c.
+int qualify_main(struct cli *cli, struct args *args);
 
 #endif

@@ -3,31 +3,8 @@
 
 #include <limits.h>
 
+#include "host_subcommands.h"
 #include "tune_internal.h"
-
-struct tune_options {
-    const char *config, *root, *only;
-    uint64_t pid;
-    bool apply, undo, strict;
-};
-
-static const struct option_spec options[] = {
-    {0, "config", "FILE", OPTION_TEXT, offsetof(struct tune_options, config), 0, 0,
-     "the node's configuration"},
-    {0, "apply", NULL, OPTION_FLAG, offsetof(struct tune_options, apply), 0, 0,
-     "make the changes that are marked with --apply, and check again. They last until a reboot"},
-    {0, "undo", NULL, OPTION_FLAG, offsetof(struct tune_options, undo), 0, 0,
-     "restore the values from before the first --apply"},
-    {0, "only", "CHECK", OPTION_TEXT, offsetof(struct tune_options, only), 0, 0,
-     "report and apply only this check, such as memory.hugepages, or this family, such as net"},
-    {0, "strict", NULL, OPTION_FLAG, offsetof(struct tune_options, strict), 0, 0,
-     "also fail if something could be better"},
-    {0, "pid", "PID", OPTION_NUMBER, offsetof(struct tune_options, pid), 1, INT_MAX,
-     "check the limits and the cgroup of this running node, instead of this command's own"},
-    {0, "root", "DIR", OPTION_TEXT, offsetof(struct tune_options, root), 0, 0,
-     "look for /proc, /sys, /run and the data directory below DIR"},
-    {0},
-};
 
 static struct tune_report examine(const struct source *source, const char *only) {
     struct facts *facts = text_allocate(1, sizeof *facts);
@@ -117,7 +94,7 @@ static enum exit_status tune(const struct tune_options *given) {
     return report_on_host(&source, given, NULL);
 }
 
-static int run_tune(struct cli *cli, struct args *args) {
+int tune_main(struct cli *cli, struct args *args) {
     struct tune_options given = {0};
     struct words words;
     int ends = cli_read(cli, args, &given, &words);
@@ -126,20 +103,3 @@ static int run_tune(struct cli *cli, struct args *args) {
     text_free_all();
     return (int)status;
 }
-
-const struct subcommand subcommand_tune = {
-    .name = "tune",
-    .summary = "check this host against a node's configuration",
-    .options = options,
-    .help =
-        "Checks CPUs, network cards and their drivers, the disk, hugepages, the clock and limits, "
-        "prints the "
-        "commands that fix them, and proposes a [topology]. Without --apply it changes nothing. "
-        "It exits with 15 if something is broken, and otherwise with 10 if something could not "
-        "be read. --apply refuses to take a card that the host uses, and then exits with 8.",
-    .example = "  $ conclave tune --config /etc/conclave/node.ini\n"
-               "  $ sudo conclave tune --config /etc/conclave/node.ini --apply\n"
-               "  $ sudo conclave tune --undo\n",
-    .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED | 1u << EXIT_UNHEALTHY,
-    .run = run_tune,
-};

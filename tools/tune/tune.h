@@ -7,13 +7,13 @@
 //   print.c             prints a report
 //   changes.c           --apply and --undo
 //
-// The command uses the server's parser of configurations, so a build without the server has only
-// the stub in offline/without_server.c.
+// The command uses the server's parser of configurations, so it is a part of conclave-tools. Its
+// options and its help are in cli/delegated/host_subcommands.c.
 #ifndef CONCLAVE_CLI_TUNE_H
 #define CONCLAVE_CLI_TUNE_H
 
 #include "cli.h"
 
-extern const struct subcommand subcommand_tune;
+int tune_main(struct cli *cli, struct args *args);
 
 #endif

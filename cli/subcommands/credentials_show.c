@@ -3,8 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "offline.h"
-#include "stored.h"
+#include "subcommands.h"
 
 static int run_show(struct cli *cli, const struct words *words) {
     static const struct column columns[] = {{"name", "NAME", COLUMN_TEXT, true},
@@ -15,7 +14,7 @@ static int run_show(struct cli *cli, const struct words *words) {
                                             {NULL, NULL, COLUMN_TEXT, false}};
     struct conclave_credentials credentials;
     struct records records;
-    char error[CONCLAVE_ERROR_BYTES], text[STORED_TIME_BYTES];
+    char error[CONCLAVE_ERROR_BYTES], text[DATE_BYTES];
     if (conclave_credentials_read(words->word[0], &credentials, error) != CONCLAVE_OK)
         return fail_with(EXIT_SYSTEM, "system", "%s", error);
     struct cell *cells = records_begin_one(&records, columns);
