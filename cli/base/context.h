@@ -94,7 +94,7 @@ uint32_t cli_timeout_ms(const struct cli *cli, uint32_t otherwise);
 enum exit_status cli_failed(const struct cli *cli, const char *what, enum conclave_status status);
 enum exit_status cli_failed_with(const struct cli *cli, const conclave_t *handle, const char *what,
                                  enum conclave_status status);
-// The same for the calls of conclave/admin.h and access.h, which older clusters do not know.
+// The same for a request with checked arguments, which is bad only if the cluster is too old.
 enum exit_status cli_admin_failed(const struct cli *cli, const char *what,
                                   enum conclave_status status);
 // Prints that the cluster does not answer, and that the subcommand continues to wait for it.

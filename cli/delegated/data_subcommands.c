@@ -39,7 +39,8 @@ const struct subcommand subcommand_upgrade_hold = {
     .help = "Run it on each node's host, before you restart the node with a new release. DIR is "
             "the node's data directory, and the node may be running. The feature level then does "
             "not rise until you run `upgrade confirm`, and each node can return to the old "
-            "release with a restart. The command creates the file hold-level in DIR. To let "
+            "release with a restart. A level below 14 still rises to 14, so the way back leads to "
+            "0.8.0 at most. The command creates the file hold-level in DIR. To let "
             "the level rise by itself again, delete that file on all nodes.",
     .example = "  $ sudo conclave upgrade hold /var/lib/conclave/data\n",
     .exits = 1u << EXIT_ABSENT,

@@ -89,7 +89,6 @@ static void add_option(struct gateway_command *command, const char *option, cons
     command->words[command->count++] = value;
 }
 
-// The gateway has a package of its own, and an older one lacks the options of newer protocols.
 static void write_command(const struct dev_gateway *gateway, struct gateway_command *command) {
     *command = (struct gateway_command){.words = {command->path}, .count = 1};
     program_path(PROGRAM, "../gateway/program", command->path);

@@ -177,8 +177,8 @@ static enum exit_status copy_capture(struct capturing *c) {
         return goes_to_standard_output(c) || close(c->out) == 0 ? EXIT_DONE
                                                                 : output_failed(c, strerror(errno));
     return fail_with(EXIT_UNREACHABLE, "unreachable",
-                     "No node has begun a capture in %s. Check that the node is running, that it "
-                     "is newer than release 0.6.0, and what its log says.",
+                     "No node has begun a capture in %s. Check that the node is running, and "
+                     "what its log says.",
                      c->directory);
 }
 

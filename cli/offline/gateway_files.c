@@ -284,10 +284,9 @@ static void warn_of_listing(const struct gateway_parameters *wanted, const struc
     if (wanted->pre_shared || identity_find(nodes->gateways, nodes->gateway_count, wanted->identity,
                                             (uint32_t)strlen(wanted->identity)) >= 0)
         return;
-    output_error("warning", "%s '%s' in [security] gateways, and a restart after that change.",
-                 strcmp(wanted->identity, GATEWAY_IDENTITY) == 0
-                     ? "If a node still runs release 0.6.0, all nodes need"
-                     : "All nodes need",
+    if (strcmp(wanted->identity, GATEWAY_IDENTITY) == 0) return;
+    output_error("warning",
+                 "All nodes need '%s' in [security] gateways, and a restart after that change.",
                  wanted->identity);
 }
 

@@ -52,8 +52,7 @@ struct running_cluster {
     char *nodes; // as in [cluster] nodes, with room for one more. The caller frees it
     uint16_t leader;
     uint16_t retired; // not 0: the node `without` is no member, and a new node needs a higher id
-    // The cluster's release knows [cluster] bootstrap, and the cluster's state outlasts a restart.
-    bool needs_no_bootstrap;
+    bool needs_no_bootstrap;               // the cluster's state outlasts a restart
     char settings[CONCLAVE_VALUE_MAX + 1]; // the leader's config_shared_settings(). "": not known
 };
 

@@ -3,7 +3,6 @@
 
 #include <conclave/admin.h>
 
-#include "feature_levels.h"
 #include "names.h"
 
 #define TIMEOUT_MS 2000u // default. That is enough for an election
@@ -64,9 +63,7 @@ static void read_settings(void *context, const struct conclave_result *result) {
 
 static void read_status(void *context, const struct conclave_result *result) {
     struct running_cluster *cluster = context;
-    cluster->needs_no_bootstrap = result->health != NULL &&
-                                  result->health->level >= FEATURE_BOOTSTRAP &&
-                                  !result->node->memory;
+    cluster->needs_no_bootstrap = !result->node->memory;
 }
 
 static uint16_t find_retired(const struct conclave_members *members, unsigned id) {

@@ -94,7 +94,7 @@ static void tell_level(const struct backup_target *target, const struct backup_s
         return;
     (void)fprintf(stderr,
                   "Nodes of this release will raise the feature level to %u. To keep the way back "
-                  "to an older release, first run 'conclave upgrade hold' with the directory.\n",
+                  "to release 0.8.0, first run 'conclave upgrade hold' with the directory.\n",
                   FEATURE_LEVEL_NEWEST);
 }
 

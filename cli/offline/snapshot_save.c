@@ -35,7 +35,7 @@ static bool write_piece(void *context, uint64_t offset, const void *bytes, size_
     return backup_write(saving->writer, saving->group, offset, bytes, length, saving->error);
 }
 
-// The file is good even if this fails. A cluster below feature level 14 keeps no date.
+// The file is good even if this fails.
 static void tell_cluster(struct cli *cli, const struct backup_summary *summary) {
     enum conclave_status status = CONCLAVE_OK;
     for (uint32_t group = summary->groups; group-- > 0 && status == CONCLAVE_OK;) {
@@ -47,7 +47,7 @@ static void tell_cluster(struct cli *cli, const struct backup_summary *summary) 
         }
         status = conclave_backup_saved(cli->handle, (uint64_t)summary->taken_s);
     }
-    if (status != CONCLAVE_OK && status != CONCLAVE_BAD_REQUEST)
+    if (status != CONCLAVE_OK)
         output_error("warning",
                      "The backup is complete, but the cluster has not stored its date (%s). The "
                      "health check will know of the next backup.",
@@ -99,13 +99,9 @@ static enum exit_status node_failed(const struct cli *cli, enum conclave_status 
         : status == CONCLAVE_FULL
             ? "The node has its state only in memory, and cannot write a snapshot of it. Do not "
               "stop it. Free space on its disk, and try again. Its log has the cause."
-        : status == CONCLAVE_BAD_REQUEST
-            ? "The node's release cannot save a backup without a leader. If its data directory is "
-              "intact, start it with this release, or use 'conclave cluster recover'."
             : NULL;
-    if (why == NULL) return cli_failed(cli, "The backup", status);
-    return fail_with(EXIT_REFUSED, status == CONCLAVE_BAD_REQUEST ? "unsupported" : "refused", "%s",
-                     why);
+    if (why == NULL) return cli_admin_failed(cli, "The backup", status);
+    return fail_with(EXIT_REFUSED, "refused", "%s", why);
 }
 
 static enum exit_status save_groups(struct cli *cli, const char *path, struct saving *saving) {

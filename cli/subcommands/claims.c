@@ -69,13 +69,11 @@ static struct cell *claim_cells(const struct claims *claims, size_t index) {
     return &claims->records.cells[index * claims->records.column_count];
 }
 
-// A cluster that is too old for the descriptions is no error.
 static enum conclave_status describe_claims(struct claims *claims) {
     for (size_t i = 0; i < claims->records.count; i++) {
         struct cell *cells = claim_cells(claims, i);
         enum conclave_status status =
             holder_ask(claims->cli, cells[LEASE].number, &cells[HOLDER], NULL);
-        if (status == CONCLAVE_BAD_REQUEST) return CONCLAVE_OK;
         if (status == CONCLAVE_TIMEOUT) return status;
     }
     return holder_identify(claims->cli, &claims->records, 0, LEASE, HOLDER + HOLDER_IDENTITY);
@@ -275,7 +273,7 @@ const struct subcommand subcommand_check_token = {
 
 // ---------------------------------------------------------------- release
 
-// A program that holds the lock is still working, and older ones are not told about a release.
+// A program that holds the lock is still working.
 static bool is_detached(const struct claims *claims, const struct cell *holder) {
     const struct cell *program = &holder[HOLDER_PROGRAM];
     if (!program->present || strcmp(program->text, HOLD_DETACHED) == 0) return true;

@@ -19,7 +19,7 @@ struct fanout_node {
     bool open;          // still waiting for an answer; the caller clears it
     enum conclave_status status;
     struct conclave_node node;
-    struct conclave_health health; // level 0 for nodes of the first release
+    struct conclave_health health;
     struct conclave_release release;
     char links[CONCLAVE_VALUE_MAX + 1]; // the state of its network links, as text
     struct records records;             // rows of output, for the caller

@@ -193,8 +193,7 @@ const struct subcommand subcommand_gateway_list = {
             "               its first URL for these clients\n"
             "  warnings     unsafe settings and unusable files\n"
             "\n"
-            "status --check explains the warnings. A gateway that cannot register is not listed. "
-            "None can below feature level 13.",
+            "status --check explains the warnings. A gateway that cannot register is not listed.",
     .example = "  $ conclave gateway list -w table\n"
                "  GATEWAY   STATE    VERSION  ETCD\n"
                "  gw1:2379  running  0.8.0    https://10.0.0.11:2379\n",

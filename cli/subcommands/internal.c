@@ -305,7 +305,7 @@ const struct subcommand subcommand_internal_del = {
 
 // ---------------------------------------------------------------- for del --prefix
 
-// One page is enough for a hint. An older cluster refuses the question, and has no such keys.
+// One page is enough for a hint.
 bool internal_tell_leftovers(struct cli *cli, const char *prefix, size_t length) {
     char end[CONCLAVE_NAME_MAX];
     const struct conclave_list_options options = {.name = prefix,

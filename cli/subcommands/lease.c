@@ -69,8 +69,6 @@ static int run_grant(struct cli *cli, struct args *args) {
     if (opened != EXIT_DONE) return (int)opened;
     struct conclave_lease_options terms = {.ttl_ms = ttl_ms, .delay_ms = (uint32_t)lease.delay_ms};
     enum conclave_status status = conclave_lease_grant_with(cli->handle, &terms, &lease.number);
-    if (status == CONCLAVE_BAD_REQUEST)
-        return (int)cli_admin_failed(cli, "A TTL of more than 24h", status);
     if (status != CONCLAVE_OK) return report_failure(&lease, status);
     // The simple format prints only the number, for $( ).
     print_lease(&lease, output_manner.format == OUTPUT_SIMPLE ? NULL : &ttl_ms, NULL);

@@ -101,11 +101,6 @@ static int list_places(struct cli *cli, const struct words *words, bool election
         status = read_group(cli, &places, prefix);
     } while (status == CONCLAVE_OK && cli_next_group(cli));
     if (status != CONCLAVE_OK) records_end(&places.records);
-    if (status == CONCLAVE_BAD_REQUEST)
-        return fail_with(
-            EXIT_REFUSED, "unsupported",
-            "The cluster's leader runs an older release, which cannot list %s: upgrade the nodes.",
-            cli->subcommand->name);
     if (status != CONCLAVE_OK) return (int)cli_failed(cli, "Cannot read the list", status);
     sort_places(&places.records);
     json_t *object = allocated(json_pack("{s:I}", "count", (json_int_t)places.records.count));

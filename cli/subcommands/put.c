@@ -301,7 +301,7 @@ static int report_other_value(struct cli *cli, const struct key_name *name,
     return is_equal ? CAS_AGAIN : EXIT_CONFLICT;
 }
 
-// An older cluster reports no version after a long transaction.
+// The result has no version if the cluster had no room to store it.
 static void print_swapped(struct cli *cli, const struct key_name *name,
                           const struct conclave_txn_result *put) {
     const struct conclave_entry *key = NULL;

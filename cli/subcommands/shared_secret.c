@@ -4,10 +4,8 @@
 
 #define COUNTERS_AT_ONCE 64u
 
-// A secure node of an older release lacks the counter, and always accepts the secret.
 static bool accepts_secret(conclave_t *handle) {
     struct conclave_counter counters[COUNTERS_AT_ONCE];
-    bool is_secure = false;
     uint32_t listed = 1;
     for (uint64_t skip = 0, all = 1; listed > 0 && skip < all; skip += listed) {
         if (conclave_node_counters(handle, 0, skip, counters, COUNTERS_AT_ONCE, &listed, &all) !=
@@ -15,11 +13,9 @@ static bool accepts_secret(conclave_t *handle) {
             return false;
         for (uint32_t i = 0; i < listed; i++) {
             if (strcmp(counters[i].name, "security.pre_shared") == 0) return counters[i].value != 0;
-            is_secure |=
-                strcmp(counters[i].name, "security.channels") == 0 && counters[i].value > 0;
         }
     }
-    return is_secure;
+    return false;
 }
 
 static bool member_accepts_secret(struct cli *cli, const struct conclave_member *member) {

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "byzantine.h"
-#include "feature_levels.h"
 
 // Nodes are asked at slightly different times, and followers apply entries a little later than their
 // leader. So a node is behind only if it does not catch up within this time.
@@ -49,18 +48,13 @@ static void on_traces(void *context, const struct conclave_result *result) {
 }
 
 // Only the nodes that have told their status are asked, so that a silent one costs time only once.
-static bool can_answer(const struct fanout_node *node, uint32_t operation) {
-    bool is_new = operation == CONCLAVE_OP_NODE_REPORT || operation == CONCLAVE_OP_NODE_WAITS;
-    return node_answered(node) && !(is_new && node->release.level_newest == 0); // release 0.1.0
-}
-
 static void ask_all(struct survey *survey, struct conclave_request request, conclave_done_fn done) {
     for (uint32_t g = 0; g < survey->fanouts.count; g++) {
         struct fanout *fanout = &survey->fanouts.list[g];
         for (uint32_t i = 0; i < fanout->count; i++) {
             struct fanout_node *node = survey->answers[g][i].from = &fanout->nodes[i];
             node->open =
-                can_answer(node, request.operation) &&
+                node_answered(node) &&
                 conclave_call(node->handle, &request, done, &survey->answers[g][i]) == CONCLAVE_OK;
         }
     }
@@ -91,19 +85,6 @@ static void describe_node(struct health_node *to, const struct fanout_node *from
     to->links = from->links;
 }
 
-// For a leader of release 0.1.0, which sends no report.
-static void take_listed(struct health_group *group, const struct conclave_members *listed) {
-    group->knows_followers = true;
-    group->members =
-        (struct wire_members){.version = listed->version, .count = (uint16_t)listed->count};
-    for (uint32_t i = 0; i < listed->count; i++) {
-        const struct conclave_member *member = &listed->list[i];
-        group->members.list[i] = (struct wire_member){
-            .id = member->id, .goal = member->goal, .flags = member->votes ? WIRE_MEMBER_VOTES : 0};
-        group->followers[i] = (struct wire_follower){.progress = {member->behind, member->state}};
-    }
-}
-
 static void describe_groups(struct survey *survey) {
     survey->cluster.wall_s = (uint64_t)time(NULL);
     for (uint32_t g = 0; g < survey->fanouts.count; g++) {
@@ -115,8 +96,6 @@ static void describe_groups(struct survey *survey) {
             describe_node(&group->nodes[i], &fanout->nodes[i], &survey->answers[g][i],
                           survey->is_byzantine);
         health_take_members(group);
-        if (g == 0 && !group->knows_followers && survey->listed.count != 0)
-            take_listed(group, &survey->listed);
         const struct health_node *leader = health_leader(group);
         const struct survey_answers *led =
             leader ? &survey->answers[g][leader - group->nodes] : NULL;
@@ -136,7 +115,6 @@ void survey_reports(struct survey *survey) {
 
 enum exit_status survey_begin(struct survey *survey, struct cli *cli) {
     survey->cli = cli;
-    survey->listed.count = 0;
     enum exit_status exit_status = fanout_ask(cli, &survey->fanouts, ask_for_status);
     survey->is_byzantine = exit_status == EXIT_DONE && cli_is_byzantine(cli);
     survey->cluster =
@@ -154,9 +132,10 @@ void survey_end(struct survey *survey) {
 // ---------------------------------------------------------------- members
 
 // This also shows whether the leader answers reads.
-static void ask_leader_for_members(struct survey *survey) {
-    enum conclave_status status = conclave_member_list(survey->cli->handle, &survey->listed);
-    if (status != CONCLAVE_OK) survey->listed.count = 0;
+static void ask_leader_for_members(struct survey *survey, struct conclave_members *members) {
+    struct conclave_members listed;
+    enum conclave_status status = conclave_member_list(survey->cli->handle, &listed);
+    if (status == CONCLAVE_OK && listed.count != 0) *members = listed;
     survey->cluster.leader_silent = status == CONCLAVE_TIMEOUT;
 }
 
@@ -173,12 +152,10 @@ static struct conclave_members addresses_in(const struct wire_members *table) {
 
 static void find_members(struct survey *survey, bool must_ask_leader) {
     const struct health_group *group = survey->groups;
-    survey->listed.count = 0;
     survey_reports(survey);
     const struct wire_status *led = health_find_led(group);
-    if (led && (must_ask_leader || group->members.count == 0)) ask_leader_for_members(survey);
-    const struct conclave_members members =
-        survey->listed.count != 0 ? survey->listed : addresses_in(&group->members);
+    struct conclave_members members = addresses_in(&group->members);
+    if (led && (must_ask_leader || members.count == 0)) ask_leader_for_members(survey, &members);
     if (members.count == 0) return;
     uint64_t cluster = led ? led->cluster : 0;
     fanout_follow_members(survey->cli, &survey->fanouts, cluster, &members);
@@ -249,7 +226,7 @@ void survey_gateways(struct survey *survey) {
         int place = find_way_to_leader(&survey->groups[g]);
         if (place < 0 || survey->cluster.leader_silent) return;
         const struct fanout_node *node = &survey->fanouts.list[g].nodes[place];
-        if (node->health.level < FEATURE_SHARED_KEYS || node->node.keys == 0) continue;
+        if (node->node.keys == 0) continue;
         conclave_t *reader = choose_reader(survey, g, place);
         survey->cluster.lacks_gateways =
             !reader || gateways_read(reader, &survey->gateways) != CONCLAVE_OK;

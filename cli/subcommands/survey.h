@@ -22,7 +22,6 @@ struct survey { // too large for the stack
     bool is_byzantine;
     struct health_gateways gateways;
     struct survey_answers answers[CONCLAVE_GROUPS_MAX][FANOUT_NODES_MAX];
-    struct conclave_members listed; // by the leader. count 0: not asked, or refused
 };
 
 // Asks the endpoints for their status. Returns as fanout_ask() does. Always call survey_end() afterwards.

@@ -27,7 +27,7 @@ static void add_node(struct records *records, uint32_t group, const struct fanou
     cell_number(&cells[NODE], from->node.node);
     cell_text(&cells[VERSION], from->release.version);
     cell_number(&cells[LEVEL], from->health.level);
-    if (from->release.level_newest) cell_number(&cells[SUPPORTS], from->release.level_newest);
+    cell_number(&cells[SUPPORTS], from->release.level_newest);
     cell_number(&cells[HOLDS], from->release.holds);
 }
 
@@ -57,14 +57,14 @@ const struct subcommand subcommand_upgrade_status = {
     .summary = "show each node's release, and who holds the level",
     .help = "  version   the release that the node runs\n"
             "  level     the feature level of the cluster\n"
-            "  supports  the highest level of its release; 0.1.0 does not say it\n"
+            "  supports  the highest level of its release\n"
             "  holds     it keeps the level from rising\n"
             "\n"
-            "While a node holds the level, all nodes can return to the old release. See `upgrade "
-            "hold` and `upgrade confirm`.",
+            "While a node holds the level, all nodes can return to the old release, but to none "
+            "before 0.8.0. See `upgrade hold` and `upgrade confirm`.",
     .example = "  $ conclave upgrade status -w table\n"
                "  ENDPOINT       NODE  VERSION  LEVEL  SUPPORTS  HOLDS\n"
-               "  10.0.0.1:7100     1  0.2.0        6         9  yes\n",
+               "  10.0.0.1:7100     1  0.9.0       14        15  yes\n",
     .exits = 1u << EXIT_UNREACHABLE,
     .run_words = run_status,
 };
@@ -77,16 +77,12 @@ static enum exit_status confirm_failed(const struct cli *cli, enum conclave_stat
     if (conclave_groups(cli->handle) > 1)
         (void)snprintf(what, sizeof what, "The confirmation in group %u",
                        conclave_group(cli->handle));
-    if (status == CONCLAVE_BAD_REQUEST) {
-        error = "A node still runs release 0.1.0: upgrade it.";
-    } else if (status == CONCLAVE_TIMEOUT || status == CONCLAVE_BUSY) {
+    if (status == CONCLAVE_TIMEOUT || status == CONCLAVE_BUSY)
         return fail_with(EXIT_UNSURE, "timeout",
                          "%s got no answer in time, so the level may or may not have risen: see "
                          "conclave upgrade status. It is safe to confirm again.%s",
                          what, cli_endpoints_hint(cli));
-    } else if (status != CONCLAVE_MISMATCH) {
-        return cli_failed(cli, what, status);
-    }
+    if (status != CONCLAVE_MISMATCH) return cli_failed(cli, what, status);
     return fail_with(EXIT_REFUSED, "refused", "%s was refused. %s See conclave upgrade status.",
                      what, error);
 }

@@ -15,7 +15,10 @@ import struct
 import sys
 
 ROLES = {"follower": 0, "precandidate": 1, "candidate": 2, "leader": 3}
-REQUEST, REPLY, STATUS = 32, 33, 96
+REQUEST, REPLY = 32, 33
+STATUS, REPORT, WAITS = 96, 104, 105
+BAD_REQUEST = 13
+RELEASE = struct.pack("<BBBBHH", 0, 8, 0, 0, 14, 14)
 RECOVERING = 2
 
 
@@ -29,9 +32,9 @@ def crc32c(data):
 
 
 def answer(request, said):
-    """The frame that answers a status request; None for anything else."""
+    """The frame that answers a status request, or refuses a report; None for anything else."""
     head, _, _, session, sequence, op = struct.unpack_from("<HHIQQH", request, 48)
-    if head != REQUEST or op != STATUS:
+    if head != REQUEST or op not in (STATUS, REPORT, WAITS):
         return None
     cluster, node, role, leader, term, applied, state, *waits = said
     status = struct.pack(
@@ -60,8 +63,9 @@ def answer(request, said):
     )
     if waits:
         status += struct.pack("<22xHH38x", *waits)
+    code, status = (0, status) if op == STATUS else (BAD_REQUEST, b"")
     reply = struct.pack(
-        "<HHIQQHHHHQQQ", REPLY, 56 + len(status), 0, session, sequence, STATUS, 0, len(status), 0, 0, 0, 0
+        "<HHIQQHHHHQ8sQ", REPLY, 56 + len(status), 0, session, sequence, op, code, len(status), 0, 0, RELEASE, 0
     )
     start = struct.pack("<IBBHQIHHQ", 0x4C434E43, 1, 0, 48 + len(reply) + len(status), cluster, 0, node, 0, 0)
     crc = crc32c(start + bytes(16) + reply + status)

@@ -18,11 +18,8 @@ run_example() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its to
 headline "everything, installed"
 quietly meson install -C "$build" --no-rebuild --destdir "$work/all"
 prefix=$work/all$(meson introspect "$build" --buildoptions | jq -r '.[] | select(.name == "prefix").value')
-for file in bin/conclave{d,-gateway,-bench} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{configuration.md,docs/{README,cli}.md,examples/leader.c}; do
+for file in bin/conclave{d,-tools,-gateway,-bench} lib/systemd/system/conclave{,-gateway}.service share/doc/conclave/{docs/README.md,examples/leader.c}; do
     [ -e "$prefix/$file" ] || die "$file is not installed"
-done
-for file in $(git ls-tree -r --name-only 1d3f1e13cb68 docs 2> /dev/null) scripts/conclave.service; do
-    [ -e "$prefix/share/doc/conclave/$file" ] || die "$file is no longer installed where release 0.6.0 had it"
 done
 links=$(cd "$work" && grep -roP --include='*.md' '\]\(\K(?!\w+://)[^)#\s]+(?=[)#])' "$prefix/share/doc/conclave")
 while IFS=: read -r page link; do # a link has no space, unlike the parameters of a lambda in C++

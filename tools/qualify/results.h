@@ -90,8 +90,7 @@ struct results {
         char failure[256];   // why a step has failed on this host
         char settings[1024]; // lines that must be the same on all hosts
     } says;                  // the texts
-    // Writes per second that avoid the disk's limit. 0: none was found. The field is in the padding
-    // of the last piece, which earlier releases fill with zeros and do not read.
+    // Writes per second that avoid the disk's limit. 0: none was found.
     uint64_t write_budget;
 };
 

@@ -57,7 +57,6 @@ static bool find_directory(struct qualify_run *run, char error[256]) {
 }
 
 // A second process on a card can take frames from the first one, so this comes before the port.
-// Nodes of release 0.6.0 reserve no port, but they lock their directory.
 static bool is_in_use(struct qualify_run *run, char error[256]) {
     char text[ENDPOINT_TEXT_BYTES];
     uint64_t endpoint = config_bound_endpoint(&run->config);

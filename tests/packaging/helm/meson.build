@@ -1,4 +1,4 @@
-# The Helm chart. ./scripts/test --clients installs Kubernetes and Helm for these tests.
+# The Helm chart. ./scripts/test --step clients-helm installs Kubernetes and Helm for these tests.
 test('helm_objects', find_program('objects.sh'), args: meson.project_build_root(), depends: clients_programs,
   suite: ['clients', 'release'], timeout: cluster_timeout, priority: 30)
 foreach story, seconds : {'restarts': 150, 'stops': 170, 'settings': 170, 'members': 250, 'keys': 130, 'other_modes': 70,

@@ -7,7 +7,6 @@
 # shellcheck disable=SC2317,SC2034 # the page uses the functions and variables
 . "$(dirname "$0")/lib.sh"
 if [ "$2" = release ]; then
-    RELEASED=9ae3a60e4fcf
     released_build "$1" gateway/program/conclave-gateway
 fi
 api_server_start "$1"
@@ -207,14 +206,12 @@ story_release() {
 
     headline "the new chart, with the old image and the old values"
     helm upgrade conclave $chart --reuse-values
-    expect 0 kubectl get configmap conclave-nodes conclave-gateways
     rolled_out
 
     headline "the new image"
     upgrade --set image.tag=new
     rolled_out
     client_stop
-    expect 1 kubectl get configmap conclave-nodes
     says founded.ini kubectl exec conclave-1 -- cat /proc/1/cmdline
 }
 

@@ -42,8 +42,8 @@ enum conclave_status target_read_internal(struct target *target, struct stored_n
     return status;
 }
 
-// Every identity may read this shared key. Clusters below feature level 13 refuse this get, and
-// a new one reaches that level a moment after it has a leader.
+// Every identity may read this shared key. A new cluster refuses this get until its first leader
+// has raised the feature level.
 uint64_t target_read_revision(struct target *target) {
     const struct stored_name name = {{WIRE_INTERNAL_SHARED}, 1};
     uint64_t revision = 0, unused, until_ms = loop_now_ms() + LEVEL_TIMEOUT_MS;

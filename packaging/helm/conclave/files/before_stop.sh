@@ -23,7 +23,7 @@ while true; do
     may_stop --wait 3s && sleep $((5 * (id - first_id))) && may_stop
     case $? in
     0 | 10) exit 0 ;; # 10: this node is no member
-    2 | 8) exit 1 ;;  # the image is too old for this command, or the credentials are refused
+    2 | 8) exit 1 ;;  # the arguments or the credentials are refused
     esac
     waiting_is_useless && exit 0
     [ "$(date +%s)" -lt $end ] || exit 1

@@ -27,8 +27,6 @@ conclave member ok-to-stop "$first" --wait 10s
 case $? in
 0 | 10) exit 0 ;; # 10: this node is no member
 8) refuse "The nodes refuse the administrator's credentials. If this upgrade repairs that, add --no-hooks." ;;
-2) conclave status --check && exit 0 ;; # the image is too old for that command
 esac
 refuse "The rollout would begin with node $first, which must not stop now. Repair the other nodes first." \
-    "If this upgrade is the repair, add --set nodes.updateStrategy=OnDelete, and delete their pods." \
-    "A release of chart 1.0.0 needs --no-hooks instead."
+    "If this upgrade is the repair, add --set nodes.updateStrategy=OnDelete, and delete their pods."
