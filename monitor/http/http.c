@@ -1,7 +1,6 @@
 // A small HTTP server for GET and HEAD, with libmicrohttpd on its own thread. See http.h.
 #include "http.h"
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <microhttpd.h>
 #include <poll.h>
@@ -22,34 +21,6 @@
 #define CPU_SHARE        10u
 #define CPU_BURST_NS     (100 * MS_NS)
 
-#define LIBRARY "libmicrohttpd.so.12"
-
-// clang-format off
-#define HTTP_LIBRARY_CALLS(X) \
-    X(start_daemon) X(stop_daemon) X(get_daemon_info) X(get_timeout) X(run) X(get_connection_info) \
-    X(lookup_connection_value) X(create_response_from_buffer) X(add_response_header) \
-    X(queue_response) X(destroy_response)
-// clang-format on
-
-struct http_library {
-#define HTTP_LIBRARY_FIELD(name) typeof(MHD_##name) *name;
-    HTTP_LIBRARY_CALLS(HTTP_LIBRARY_FIELD)
-#undef HTTP_LIBRARY_FIELD
-};
-
-// Linking the library would load GnuTLS at each start of `conclave`, which takes longer than most
-// subcommands do. So it is loaded when the first server opens, and never unloaded.
-static bool http_library_load(struct http_library *library, char error[256]) {
-    void *loaded = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
-    bool complete = loaded != NULL;
-#define FIND(name) complete = complete && (library->name = dlsym(loaded, "MHD_" #name)) != NULL;
-    HTTP_LIBRARY_CALLS(FIND)
-#undef FIND
-    if (!complete)
-        (void)snprintf(error, 256, "%.180s; install the package libmicrohttpd12", dlerror());
-    return complete;
-}
-
 struct http_connection {
     bool used, ending, answered;
     int socket;
@@ -57,7 +28,6 @@ struct http_connection {
 };
 
 struct http_server {
-    struct http_library mhd;
     struct MHD_Daemon *daemon;
     http_handler handler;
     void *context;
@@ -107,8 +77,7 @@ static void on_connection(void *context, struct MHD_Connection *from, void **own
     struct http_connection *connection = *own;
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
         *own = add_connection(
-            server,
-            server->mhd.get_connection_info(from, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
+            server, MHD_get_connection_info(from, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
     } else if (connection != NULL) {
         server->counters[HTTP_COUNT_UNANSWERED] += !connection->answered && !connection->ending;
         connection->used = false;
@@ -142,18 +111,18 @@ static enum MHD_Result send_answer(struct http_server *server, struct MHD_Connec
          "default-src 'none'; connect-src 'self'; img-src data:; style-src 'unsafe-inline'; "
          "script-src 'unsafe-inline'; require-trusted-types-for 'script'"}};
     struct MHD_Response *response =
-        server->mhd.create_response_from_buffer(length, body, MHD_RESPMEM_MUST_COPY);
+        MHD_create_response_from_buffer(length, body, MHD_RESPMEM_MUST_COPY);
     enum MHD_Result result = response != NULL ? MHD_YES : MHD_NO;
     for (size_t i = 0; i < sizeof headers / sizeof *headers && result == MHD_YES; i++)
-        result = server->mhd.add_response_header(response, headers[i][0], headers[i][1]);
-    if (result == MHD_YES) result = server->mhd.queue_response(to, answer.status, response);
-    if (response != NULL) server->mhd.destroy_response(response);
+        result = MHD_add_response_header(response, headers[i][0], headers[i][1]);
+    if (result == MHD_YES) result = MHD_queue_response(to, answer.status, response);
+    if (response != NULL) MHD_destroy_response(response);
     return result;
 }
 
 static struct http_answer write_body(struct http_server *server, struct MHD_Connection *from,
                                      const char *method, const char *path, FILE *body) {
-    const char *host = server->mhd.lookup_connection_value(from, MHD_HEADER_KIND, "Host");
+    const char *host = MHD_lookup_connection_value(from, MHD_HEADER_KIND, "Host");
     if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0)
         return server->handler(server->context,
                                &(struct http_request){server, path, host ? host : ""}, body);
@@ -167,7 +136,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *from, co
                                   size_t *upload_bytes, void **state) {
     struct http_server *server = context;
     struct http_connection *connection =
-        server->mhd.get_connection_info(from, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+        MHD_get_connection_info(from, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     char *text = NULL;
     size_t length = 0;
     FILE *body = open_memstream(&text, &length);
@@ -203,17 +172,16 @@ static void *serve(void *context) {
     struct cpu_budget budget = {0};
     struct pollfd fds[] = {
         {.fd = server->stop, .events = POLLIN},
-        {.fd = server->mhd.get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+        {.fd = MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
          .events = POLLIN}};
     // So waking up does not interrupt a polling thread on the same CPU.
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     (void)pthread_setname_np(pthread_self(), "http");
     while (fds[0].revents == 0) {
-        (void)server->mhd.run(server->daemon);
+        (void)MHD_run(server->daemon);
         int pause = pause_ms(&budget), wait_ms = end_late_connections(server);
         MHD_UNSIGNED_LONG_LONG library_ms;
-        if (server->mhd.get_timeout(server->daemon, &library_ms) == MHD_YES && library_ms == 0)
-            wait_ms = 0;
+        if (MHD_get_timeout(server->daemon, &library_ms) == MHD_YES && library_ms == 0) wait_ms = 0;
         server->counters[HTTP_COUNT_PAUSES] += pause > 0;
         (void)poll(fds, pause > 0 ? 1 : 2, pause > 0 ? pause : wait_ms);
     }
@@ -246,17 +214,17 @@ static int start_server(struct http_server *server) {
     if ((server->stop = eventfd(0, EFD_CLOEXEC)) < 0) return errno;
     int listener = open_listener(&server->endpoint);
     if (listener < 0) return errno;
-    server->daemon = server->mhd.start_daemon(
-        MHD_USE_EPOLL, 0, NULL, NULL, on_request, server, MHD_OPTION_LISTEN_SOCKET, listener,
-        MHD_OPTION_CONNECTION_LIMIT, CONNECTION_SLOTS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-        (size_t)HTTP_REQUEST_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection, server,
-        MHD_OPTION_END);
+    server->daemon =
+        MHD_start_daemon(MHD_USE_EPOLL, 0, NULL, NULL, on_request, server, MHD_OPTION_LISTEN_SOCKET,
+                         listener, MHD_OPTION_CONNECTION_LIMIT, CONNECTION_SLOTS,
+                         MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_REQUEST_BYTES,
+                         MHD_OPTION_NOTIFY_CONNECTION, on_connection, server, MHD_OPTION_END);
     if (server->daemon == NULL) return ENOMEM;
     return pthread_create(&server->thread, NULL, serve, server);
 }
 
 static void free_server(struct http_server *server) {
-    if (server->daemon != NULL) server->mhd.stop_daemon(server->daemon);
+    if (server->daemon != NULL) MHD_stop_daemon(server->daemon);
     if (server->stop >= 0) (void)close(server->stop);
     free(server);
 }
@@ -268,14 +236,13 @@ struct http_server *http_open(uint64_t endpoint, http_handler handler, void *con
     if (server != NULL) {
         *server = (struct http_server){
             .handler = handler, .context = context, .endpoint = endpoint, .stop = -1};
-        failure = http_library_load(&server->mhd, error) ? start_server(server) : ELIBACC;
+        failure = start_server(server);
         if (failure == 0) return server;
         free_server(server);
     }
     char text[ENDPOINT_TEXT_BYTES];
-    if (failure != ELIBACC)
-        (void)snprintf(error, 256, "cannot listen on TCP %s: %s", endpoint_text(endpoint, text),
-                       strerror(failure));
+    (void)snprintf(error, 256, "cannot listen on TCP %s: %s", endpoint_text(endpoint, text),
+                   strerror(failure));
     errno = failure;
     return NULL;
 }
