@@ -34,7 +34,7 @@ STEPS = {
     "clients-helm": "helm_*",
     "clients-import": "import_* !suite:cluster",
     "clients": "suite:clients",
-    "full-upgrade": "suite:upgrade *_old_node",
+    "full-upgrade": "suite:upgrade",
     "full-bindings": "suite:conformance suite:python",
     "full-gateway": "gateway_* serve_* redis_* zookeeper_* consul_* service_* users_* promises_* import_* trial_*",
     "full": "*",

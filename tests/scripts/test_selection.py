@@ -51,7 +51,7 @@ class Project(unittest.TestCase):
             ("docs/tutorial.md", "transcript_tutorial", "transcript_readme"),
             ("docs/operating/backup.md", "operating_backup", "sim"),
             ("examples/from_etcd.py", "examples_from_etcd", "sim"),
-            ("tests/harness/releases.sh", "upgrade_9ae3a60_leader_first", "sim"),
+            ("tests/harness/releases.sh", "upgrade_leader_first", "sim"),
             ("new_folder/new.c", "sim", "trial_short"),
         ):
             with self.subTest(path):
