@@ -86,19 +86,3 @@ void play_crash_with_deferred_follower(struct scenario *s) {
     MUST(s, raft_term(scenario_raft(s, 2)) == term + 1, "the first election has failed");
     scenario_settle(s);
 }
-
-// A leader of release 0.6.0 would drop replies with the new flag.
-void play_deferrable_before_its_level(struct scenario *s) {
-    s->sim->memory = true;
-    scenario_begin(s, 3, LARGE_LOGS);
-    for (uint64_t end_ns = s->sim->now_ns + 1000 * SIM_MS; s->sim->now_ns < end_ns;) {
-        scenario_step(s);
-        MUST(
-            s,
-            !raft_is_deferrable(scenario_raft(s, 3)) ||
-                machine_has(node_machine(scenario_machine(s, 3)->node), FEATURE_DEFERRED_FOLLOWERS),
-            "a follower uses a flag that an older leader does not know");
-    }
-    GIVEN(s, raft_is_deferrable(scenario_raft(s, 3)));
-    scenario_settle(s);
-}

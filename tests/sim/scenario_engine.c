@@ -108,7 +108,7 @@ void play_watch_stays_with_one_node(struct scenario *s) {
 }
 
 // The client hears nothing for so long that it asks for the cluster's id again. A node with an
-// empty disk answers, and tells level 0, as a cluster without a table of members would.
+// empty disk answers, and tells level 0.
 void play_emptied_node_tells_level(struct scenario *s) {
     struct program e;
     (void)scenario_cluster(s, 3, LARGE_LOGS, 1);

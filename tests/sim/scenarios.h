@@ -431,7 +431,6 @@ void play_lone_read_asks_one_follower(struct scenario *s);
 void play_needed_follower_pauses(struct scenario *s);
 void play_watch_at_deferred_follower(struct scenario *s);
 void play_crash_with_deferred_follower(struct scenario *s);
-void play_deferrable_before_its_level(struct scenario *s);
 #define SCENARIOS_DEFERRAL \
     {"lone-read-asks-one-follower", \
      "a lone read takes four datagrams, and waits for no silent node", \
@@ -441,9 +440,7 @@ void play_deferrable_before_its_level(struct scenario *s);
     {"watch-at-deferred-follower", "a follower that serves clients gets each entry at once", \
      play_watch_at_deferred_follower}, \
     {"crash-with-deferred-follower", "the first candidate after a crash has the whole log", \
-     play_crash_with_deferred_follower}, \
-    {"deferrable-before-its-level", "replies have no new flag while an old leader is possible", \
-     play_deferrable_before_its_level}
+     play_crash_with_deferred_follower}
 // scenario_members.c
 void play_config_kept_at_truncation(struct scenario *s);
 void play_removed_node_disrupts(struct scenario *s);

@@ -418,8 +418,14 @@ void task_give(struct task *task) {
     struct client *client = task->client;
     struct sim *sim = client->sim;
     uint64_t now_ns = client_clock(client);
-    if (task->has_upgraded) // perhaps after it had stopped waiting for that
-        task->lease->granted[task->name] = task_token(task, task->name);
+    if (task->has_upgraded) { // without an answer, that may have changed its token, or ended it
+        uint64_t token = task_token(task, task->name);
+        if (token == 0) { // the next tick brings the notice
+            task_rest(task, SIM_MS);
+            return;
+        }
+        task->lease->granted[task->name] = token;
+    }
     task->stage = STAGE_RELEASING;
     struct call *call = task_begin_call(task);
     if (task->has_flags && sim_draw(sim, 2) &&

@@ -193,6 +193,13 @@ static void find_out(enum lie lie, const char *rule) {
     fail_msg("no run breaks a rule about the %s", rule);
 }
 
+// Below its level, that tick would stop every node that applies it.
+static void a_command_above_the_level_gets_no_vote(void **state) {
+    simulate((struct sim_bft_script){1u << LIE_EARLY}, NULL);
+    assert_true(sim->stats.lies[LIE_EARLY] > 0);
+    assert_int_equal(seen.view, 2);
+}
+
 // This shows that the checkers can see what the other runs exclude.
 static void two_adversaries_of_four_are_found_out(void **state) {
     find_out(LIE_REPLIES, "both hold");
@@ -206,6 +213,7 @@ SUITE(bft_nodes) {
         cmocka_unit_test(a_primary_that_withholds_is_replaced),
         cmocka_unit_test(a_primary_that_delays_is_replaced),
         cmocka_unit_test(a_forged_request_gets_no_vote),
+        cmocka_unit_test(a_command_above_the_level_gets_no_vote),
         cmocka_unit_test(a_lying_client_costs_each_primary_one_tenure),
         cmocka_unit_test(a_false_checkpoint_is_not_loaded),
         cmocka_unit_test(a_damaged_state_is_repaired),

@@ -82,11 +82,6 @@ static bool reach_level(uint64_t level) {
     return true;
 }
 
-static bool keep_level_12(uint64_t id) {
-    bft_of(id)->self->state.level = FEATURE_KEPT_LOCKS;
-    return true;
-}
-
 static bool view_is(uint64_t view) {
     REQUIRE(bft_view(bft_of(1)) == view);
     return true;
@@ -373,18 +368,6 @@ static void a_primary_that_withholds_a_limit_is_replaced(void **state) {
              {fill_disks, NODE(1) | NODE(3)}, {reach_limit, ROOM_KIB + 3}, {view_is, 2});
 }
 
-static bool no_room_is_told(uint64_t ms) {
-    for (uint32_t voter = 1; voter < 4; voter++)
-        REQUIRE(checkpoints_of(1)->offers[voter].head.length <= WIRE_BFT_OFFER_SHORT);
-    return pass_ms(ms);
-}
-
-// A node of release 0.6.0 would drop the long offers, and accuse the primary.
-static void older_nodes_hear_of_no_limit(void **state) {
-    SIMULATE(1500, {keep_level_12, 3}, {reach_level, 12}, {fill_disks, ALL}, {no_room_is_told, 300},
-             {forge_limit, ROOM_KIB + 2}, {limit_stays, 0}, {view_is, 2});
-}
-
 // ---------------------------------------------------------------- checkpoints on demand
 
 // The checkpoint for a backup is stored within this time after the client's last answer. The client
@@ -430,17 +413,8 @@ static void the_next_backup_waits_and_causes_no_view_change(void **state) {
              {begin_backup, 1100}, {view_is, 1});
 }
 
-static void a_backup_works_beside_older_nodes(void **state) {
-    SIMULATE(2000, {keep_level_12, 3}, {reach_level, 12}, {write_until_checkpoint, 1}, {put, 1},
-             {begin_backup, 1100}, {view_is, 1});
-}
-
 static void a_primary_cannot_force_checkpoints(void **state) {
     SIMULATE(1000, {reach_level, NEWEST}, {force_checkpoints, 500}, {view_is, 2});
-}
-
-static void nor_can_it_beside_older_nodes(void **state) {
-    SIMULATE(1000, {keep_level_12, 3}, {reach_level, 12}, {force_checkpoints, 500}, {view_is, 1});
 }
 
 static bool is_read(uint64_t id) {
@@ -500,12 +474,9 @@ SUITE(bft_disks) {
         cmocka_unit_test(a_primary_cannot_impose_a_limit),
         cmocka_unit_test(a_primary_cannot_lift_a_limit),
         cmocka_unit_test(a_primary_that_withholds_a_limit_is_replaced),
-        cmocka_unit_test(older_nodes_hear_of_no_limit),
         cmocka_unit_test(a_backup_does_not_wait_after_a_regular_checkpoint),
         cmocka_unit_test(the_next_backup_waits_and_causes_no_view_change),
-        cmocka_unit_test(a_backup_works_beside_older_nodes),
         cmocka_unit_test(a_primary_cannot_force_checkpoints),
-        cmocka_unit_test(nor_can_it_beside_older_nodes),
         cmocka_unit_test(a_reader_cannot_hold_a_backup_up),
         cmocka_unit_test(tables_grow_only_after_the_last_restart),
     };

@@ -136,7 +136,7 @@ static void play_with_a_foreign_lease(struct world *world, struct host *host) {
     foreign.lease = 0;
 }
 
-// Lease 2 was granted below the feature level, as far as the gateway knew. The last one is new.
+// The last lease is new.
 static void play_outage(struct world *world, struct host *host) {
     struct scenario *s = world->scenario;
     uint16_t leader = scenario_leader(s);
@@ -152,8 +152,7 @@ static void play_outage(struct world *world, struct host *host) {
     scenario_elect(s, leader);
     run_for(world, 1000);
     (void)renew(host, LEASES + 2, 1);
-    RULE(world, told.succeeded == LEASES + 1 && told.missing == 1, "an outage ends %u leases",
-         told.missing - 1);
+    RULE(world, told.succeeded == LEASES + 2, "an outage ends %u leases", told.missing);
 }
 
 void renewing_play(struct world *world) {
@@ -162,11 +161,7 @@ void renewing_play(struct world *world) {
     while (!host_serves(first)) step(world);
     (void)renewals_hold(&first->keyspace);
     (void)renewals_hold(&second->keyspace);
-    for (int64_t id = 1; id <= LEASES; id++) {
-        if (id == 2) first->keyspace.barrier.level = 0;
-        grant_id(first, id);
-        first->keyspace.barrier.level = FEATURE_LEVEL_NEWEST;
-    }
+    for (int64_t id = 1; id <= LEASES; id++) grant_id(first, id);
     play_beside_other_work(world, first);
     play_with_a_foreign_lease(world, first);
     play_with_ended_leases(world, first, second);
