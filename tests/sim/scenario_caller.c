@@ -144,6 +144,23 @@ void caller_fill(struct caller *c, uint16_t node, uint32_t count) {
         caller_send(c, node, &(struct ask){.op = WIRE_OP_LOCK_ACQUIRE, .name = name});
 }
 
+// Commands that arrive in the same round would share a pack.
+void caller_fill_entries(struct caller *c, uint16_t leader, uint32_t count) {
+    struct scenario *s = c->scenario;
+    struct sim_machine *machine = scenario_machine(s, leader);
+    const struct raft *raft = scenario_raft(s, leader);
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t last = raft_last(raft), end_ns = s->sim->now_ns + SIM_MS;
+        caller_fill(c, leader, 1);
+        while (raft_last(raft) == last) {
+            GIVEN(s, s->sim->now_ns < end_ns);
+            s->sim->now_ns += SIM_MS / 100;
+            node_poll_port(machine->node, sim_clock(s->sim, machine));
+            node_poll_consensus(machine->node, sim_clock(s->sim, machine));
+        }
+    }
+}
+
 uint64_t caller_holder(struct caller *c, const char *name) {
     const struct answer *answer =
         caller_call(c, &(struct ask){.op = WIRE_OP_HOLDERS, .name = name});

@@ -25,7 +25,7 @@ void play_commit_older_term(struct scenario *s) {
     struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
     uint64_t base = last_index(s, 1);
     scenario_isolate(s, 1);
-    caller_fill(c, 1, 5); // more than one frame
+    caller_fill_entries(c, 1, 5); // more than one frame
     AWAIT(s, 50, all_durable(s, 1, base + 5));
     scenario_crash(s, 1, ALL_LANDS);
     scenario_rule(s, (struct scenario_rule){
@@ -104,17 +104,17 @@ void play_commit_beyond_append(struct scenario *s) {
     struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 3);
     uint64_t base = last_index(s, 3);
     scenario_rule(s, (struct scenario_rule){.to = 3, .type = WIRE_APPEND_REPLY, .action = DROP});
-    caller_fill(c, 3, 4);
+    caller_fill_entries(c, 3, 4);
     AWAIT(s, 50, last_index(s, 1) == base + 4 && last_index(s, 2) == base + 4);
     scenario_rule(s, (struct scenario_rule){
                          .from = 3, .type = WIRE_APPEND, .what = WITH_ENTRIES, .action = DROP});
-    caller_fill(c, 3, 4);
+    caller_fill_entries(c, 3, 4);
     AWAIT(s, 50, all_durable(s, 3, base + 8));
     scenario_isolate(s, 3);
     scenario_no_rules(s);
     scenario_elect(s, 1);
     AWAIT(s, 50, scenario_leader(s) == 1);
-    caller_fill(c, 1, 3);
+    caller_fill_entries(c, 1, 3);
     AWAIT(s, 200, raft_commit(scenario_raft(s, 2)) == base + 8);
     scenario_crash(s, 1, ALL_LANDS);
     scenario_restart(s, 1);

@@ -20,7 +20,7 @@ void play_snapshot_conflict(struct scenario *s) {
     struct caller *c = scenario_cluster(s, 3, SMALL_LOGS, 3);
     uint64_t base = raft_last(scenario_raft(s, 3));
     scenario_isolate(s, 3);
-    caller_fill(c, 3, 40);
+    caller_fill_entries(c, 3, 40);
     AWAIT(s, 90, raft_durable(scenario_raft(s, 3)) == base + 40);
     scenario_elect(s, 1);
     compact(s, c, 1, base + 2);
@@ -92,9 +92,9 @@ void play_applied_apart(struct scenario *s) {
     GIVEN(s, scenario_snapshot(s, 1) == 0);
     sim_disk_hold(scenario_machine(s, 1)->disk, "wal-");
     uint64_t base = raft_last(scenario_raft(s, 1));
-    caller_fill(c, 1, 8);
+    caller_fill_entries(c, 1, 8);
     AWAIT(s, 50, scenario_applied(s, 1) == base + 8);
-    caller_fill(c, 1, 4);
+    caller_fill_entries(c, 1, 4);
     AWAIT(s, 50, raft_commit(scenario_raft(s, 1)) == base + 12);
     sim_disk_let_go(scenario_machine(s, 1)->disk, 1);
     AWAIT(s, 200, scenario_snapshot(s, 1) != 0);

@@ -16,7 +16,7 @@ void play_torn_tail_boots(struct scenario *s) {
     struct caller *c = scenario_cluster(s, 3, LARGE_LOGS, 1);
     uint64_t base = raft_last(scenario_raft(s, 2));
     sim_disk_hold(scenario_machine(s, 2)->disk, "wal-");
-    caller_fill(c, 1, 8);
+    caller_fill_entries(c, 1, 8);
     AWAIT(s, 50, raft_last(scenario_raft(s, 2)) == base + 8);
     scenario_crash(s, 2, 1);
     scenario_restart(s, 2);
