@@ -30,10 +30,6 @@ static_assert(sizeof(struct wire_barrier) == 64, "no padding");
 // In the Byzantine mode, nodes of two releases must give the same answer.
 #define WIRE_BARRIER_LEVEL_MIN 13u
 
-static inline uint32_t wire_barrier_steps_max(const struct wire_barrier *barrier) {
-    return barrier->level >= FEATURE_LONG_COMMITS ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX;
-}
-
 // Bits in `mode` of SCAN.
 #define WIRE_SCAN_INTERNAL 1u // WIRE_SPACE_INTERNAL instead of WIRE_SPACE_KEY
 #define WIRE_SCAN_NAMES    2u // leave out the values

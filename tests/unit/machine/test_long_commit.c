@@ -53,7 +53,7 @@ static void it_needs_its_level_and_an_upload(void **state) {
         assert_int_equal(wire_request_fits(&command.request, ""), count == 0);
     }
     OK(lab_query(lab, &(struct ask){WIRE_OP_BARRIER}, &barrier, &(uint32_t){0}));
-    assert_int_equal(wire_barrier_steps_max(&barrier), LONG);
+    assert_true(barrier.level >= FEATURE_LONG_COMMITS);
 }
 
 static void it_has_at_most_8192_steps_even_with_the_longest_names(void **state) {
