@@ -51,8 +51,6 @@ KEPT = {  # a word that these files must keep
     "verb": ["*/consul/*"],  # Consul's own word
     "loan": ["gateway/core/transfer/state_transfer.c", "tests/gateway/several/internal_keys.sh"],  # a label; an output
     "bid": ["tests/gateway/several/internal_keys.sh"],
-    "doors": ["tests/bindings/released.sh"],  # a path in a released commit
-    "witness": ["tests/upgrade/lib.sh"],  # the same
     "liars": ["tests/sim/sim_bft.c"],  # in a text that is part of each run's hash
 }
 PATTERN = re.compile("|".join(rf"\b({words})\b" for words in RETIRED))

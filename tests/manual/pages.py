@@ -22,7 +22,6 @@ MAY_SAY_OLD_RELEASE = (VERSIONS, "docs/operating/upgrading.md")  # of any releas
 MAY_NAME_OTHER_PAGES = (
     "tests/manual/",  # its tests invent pages
     "tests/scripts/test_words.py",  # so does this one
-    "tests/upgrade/clients.sh",  # it runs a page of an old release
 )
 
 OLD_RELEASE = r"(?:earlier|older|old|former) releases|(?:first|older|old) release|this release or"

@@ -245,8 +245,7 @@ class Strictness(unittest.TestCase):
         notices = ROOT / "packaging/debian/conclave-doc.copyright"
         maps = Path(Theme("material").dirs[0]).glob("assets/javascripts/**/*.map")
         parts = {part for each in maps for part in re.findall(r"node_modules/([\w-]+)", each.read_text())}
-        in_copyright_of_theme = {"escape-html", "lunr", "tslib"}
-        self.assertEqual({part for part in parts - in_copyright_of_theme if part not in notices.read_text()}, set())
+        self.assertEqual({part for part in parts if part not in notices.read_text()}, set())
 
     def test_a_list_keeps_its_code_and_its_inner_list(self):
         written = "1. Run:\n\n   ```sh\n   a\n     b\n   ```\n\n   - inner\n     more\n\nText"

@@ -87,7 +87,9 @@ class Built(CheckoutTest):
         self.assertEqual(self.problems(built.purity), "libnew.a must not use time")
 
     def upgrades(self, **suites):
-        self.write("docs/versions.md", f"| 2 | commit {'b' * 12} |\n| 1 | commit {'a' * 12} |\n")
+        releases = {"0.9.0": "b", "0.8.0": "a", "0.7.0": "c"}  # the last needs no rolling upgrade
+        rows = [f"| {release} | commit {letter * 12} |\n" for release, letter in releases.items()]
+        self.write("docs/versions.md", "".join(rows))
         tests = [
             {"name": letter, "cmd": ["/rolling.sh"], "env": {"UPGRADE_FROM": letter * 12}, "suite": [f"a:{suite}"]}
             for letter, suite in suites.items()

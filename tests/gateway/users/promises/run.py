@@ -52,7 +52,6 @@ def run_table(world, rows, frontends):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--node", type=os.path.abspath, help="the build directory of the node, if it is another")
     parser.add_argument("--rows", default="", help="a regular expression for 'GROUP: ROW'")
     parser.add_argument("--frontends", default="", help="a regular expression for their names")
     parser.add_argument("--quick", action="store_true", help="only the rows that neither wait nor depend on speed")
@@ -65,7 +64,7 @@ def main():
     rows = [row for row in rows if os.environ.get("TEST_CASE", "") in ("", row.__name__)]
     frontends = [kind for kind in FRONTENDS if re.search(options.frontends, kind.name)]
     assert rows and frontends, "nothing was chosen"
-    with World(options.node, options.bft) as world:
+    with World(options.bft) as world:
         failures = run_table(world, rows, frontends)
         if failures:
             print(*failures, world.node.log()[-3000:], world.gateway.log()[-3000:], sep="\n")

@@ -43,15 +43,15 @@ class User:
 
 
 class World(ExitStack):
-    """Its files are in a new folder, which becomes the current directory. The nodes can be from another build."""
+    """Its files are in a new folder, which becomes the current directory."""
 
-    def __init__(self, node_build=None, is_byzantine=False):
+    def __init__(self, is_byzantine=False):
         super().__init__()
         os.umask(0o077)
         self.numbers, self.backups = itertools.count(1), threading.Lock()
         options = "--gateways", "11@127.0.0.1", "--protocol", "bft" if is_byzantine else "raft"
         settings = NODE + ("" if is_byzantine else "[security]\npre_shared = on")
-        self.cluster = Cluster(4 if is_byzantine else 1, settings, secure=True, options=options, build=node_build)
+        self.cluster = Cluster(4 if is_byzantine else 1, settings, secure=True, options=options)
 
     def __enter__(self):
         os.chdir(self.enter_context(self.cluster).folder)
