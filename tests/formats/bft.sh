@@ -46,11 +46,12 @@ content | diff content - || die "the content has changed"
 conclave put after 3 > /dev/null
 await_health # which includes that the stored votes are valid
 
+without_leases() { sed 's/ lease=[0-9]*/ lease/'; } # a restore gives them new numbers
 for backup in backup*; do
     cluster_stop 1 2 3 4
     rm -r data?
     expect 0 conclave snapshot restore "$backup" --config node1.ini
     cluster_start 1 2 3 4
-    early_content | diff <(head -n -2 content) - || die "$backup has other keys"
+    diff <(head -n -2 content | without_leases) <(early_content | without_leases) || die "$backup has other keys"
 done
 cluster_test_end

@@ -1,6 +1,6 @@
 """The records of all protocols, the registry and a gateway's file, as a release has stored them.
 
-    gateways.py RELEASE            opens tests/formats/gateways/RELEASE.tar.xz, compares all answers, and changes the data
+    gateways.py RELEASE            opens tests/formats/gateways/RELEASE.tar.xz, compares all answers, and writes
     gateways.py RELEASE --write    writes that file, with the build of that release. Never do that again
 
 Run it through tests/harness/run.sh. Release 0.6.0 has only etcd and Redis, and no registry.

@@ -11,7 +11,7 @@ CLUSTER_GROUPS=2
 . tests/formats/stored_cluster.sh
 released_build "$1" tests/cluster/canary
 stored_cluster_prepare "$1" "$2"
-NEW=$BIN
+NEW=$BIN STATUS_TIMEOUT=10 # no node is down while the test asks
 expect_content < "$CLUSTER_DIR/content.json"
 expect_only 'map(select(.ask != "identity list"))' # the load counts there
 
@@ -30,7 +30,7 @@ is_held_at() { # LEVEL
 for node in 1 2 3; do expect 0 old_conclave upgrade hold "$(data_dir $node)"; done
 old_start 1 2 3
 lead 3
-LOAD=(c d) # one for each group
+LOAD=(d e) # one for each group
 for name in "${LOAD[@]}"; do canaries_add "$OLD" "$name"; done
 holder_start "$OLD" idle 30
 is_held_at "$3"

@@ -19,7 +19,7 @@ replace_node() { # NODE old|new: restarts it with the other release
 
 data_dir() { sed -n 's/^data_dir = //p' "$(cluster_config_file "$1")" | tr -d '"'; } # NODE
 nodes_show() { # JQ-CONDITION, for every node and group
-    conclave upgrade status --timeout 1s -w json | json_is ".nodes[] | $1"
+    conclave upgrade status --timeout "${STATUS_TIMEOUT}s" -w json | json_is ".nodes[] | $1"
 }
 levels() { conclave status -w json | jq -c '[.nodes[].level]'; }
 # put_many COUNT KEYS: writes values of 400 bytes to so many keys in turn, with the released command line.

@@ -1,4 +1,5 @@
 """Gateways of the last release. releases.sh builds them."""
+
 from harness.programs import old_build
 from harness.waiting import eventually
 from test_history import HistoryTest
