@@ -91,13 +91,19 @@ void retired_drop_old_pins(struct machine *m, uint32_t slot) {
         set_pins(m, slot, 0);
 }
 
+// After key_edit(), the next part of a snapshot would lack `created`.
+static void set_role(struct machine *m, uint32_t slot, enum upload_role role) {
+    struct key *head = pool_edit(&m->pools[TABLE_KEY], slot);
+    head->created = role;
+}
+
 void retired_add(struct machine *m, uint32_t slot) {
     if (pins_of(m, slot) != 0) {
-        key_edit(m, slot)->created = UPLOAD_PINNED;
+        set_role(m, slot, UPLOAD_PINNED);
         return;
     }
     if (m->retired.count == WIRE_RETIRED_MAX) unretire_earliest(m);
-    ((struct key *)pool_edit(&m->pools[TABLE_KEY], slot))->created = UPLOAD_RETIRED;
+    set_role(m, slot, UPLOAD_RETIRED);
     (void)retired_index(m, slot);
     while (m->retired.pieces > PIECES_MAX &&
            key_deadline(key_at(m, m->retired.slots[0])) <= m->head.time_ns + UNPROMISED_NS)

@@ -101,6 +101,26 @@ static void a_pinned_value_stays_until_its_last_reader_has_finished(void **state
     assert_false(has_large(lab, "~", job));
 }
 
+static void store_part(struct parts *parts) {
+    parts_begin(parts, lab, &(struct machine_merging){0});
+    while (stream_pull(&parts->stream, lab)) continue;
+    parts_end(parts, lab, true);
+}
+
+static void a_part_of_a_snapshot_has_the_pin_of_an_older_value(void **state) {
+    struct parts parts = {0};
+    struct wire_large job = put_large(lab, &client, "a", 70000);
+    store_part(&parts);
+    OK(PINNING({WIRE_ACTION_GET, "a"}, {WIRE_ACTION_DELETE, "a"}));
+    store_part(&parts);
+    assert_false(parts.current.begins_merge && parts.current.ends_merge);
+    struct lab *restored = lab_restored(&limits, &parts.stream);
+    assert_equal_machines(restored, lab);
+    assert_true(has_large(restored, "a", job));
+    lab_close(restored);
+    stream_free(&parts.stream);
+}
+
 static void the_pin_of_a_dead_client_ends_after_a_minute(void **state) {
     struct wire_large taken = put_large(lab, &client, "a", 2000);
     (void)put_large(lab, &client, "b", 2000);
@@ -183,6 +203,7 @@ SUITE(machine_retired) {
         TEST(a_value_stays_for_a_minute_after_a_get),
         TEST(writes_get_their_room_and_the_first_to_end_gives_way),
         TEST(a_pinned_value_stays_until_its_last_reader_has_finished),
+        TEST(a_part_of_a_snapshot_has_the_pin_of_an_older_value),
         TEST(the_pin_of_a_dead_client_ends_after_a_minute),
         TEST(a_branch_that_only_reads_pins_nothing),
         TEST(a_commit_gets_all_the_room_that_it_needs),
