@@ -50,7 +50,7 @@ struct acceptor *parties_node(const struct secrets *secrets, uint64_t cluster, u
 struct dialer *parties_client(struct acceptor *node, const char *name, uint64_t valid_s,
                               uint8_t seed) {
     struct dialer *client = zeroed(sizeof *client);
-    struct ticket ticket = {PARTIES_WALL_S + valid_s,
+    struct ticket ticket = {PARTIES_WALL_S + valid_s, .origin.version = TICKET_VERSION,
                             .identity.name_length = (uint8_t)strlen(name)};
     struct held_ticket held_ticket;
     memcpy(ticket.identity.name, name, strlen(name));
