@@ -33,6 +33,7 @@ NAMES_OF_BOTH = {  # raft.h defines them, but the store and both cores use them
 MAY_NAME_PROTOCOLS = {
     "open.c",  # chooses the protocol
     "core/options.h",  # has the options by which it does
+    "release_probe.c",  # runs before either protocol exists
     "node.h",  # gives tests the Raft core
 }
 
@@ -131,7 +132,8 @@ MODULES: dict[str, tuple[str, str]] = {
     "dataplane/node/bft/snapshot": ("checkpoint.h", node_parts("snapshot bft/io")),
     "dataplane/node/bft/serve": ("bft_service.h", node_parts("serve bft/order bft/snapshot")),
     "dataplane/node/bft": ("bft_protocol.h", "protocol/wire " + node_parts("stage bft/serve")),
-    "dataplane/node": ("node.h", "protocol/wire dataplane/port consensus/machine storage security "
+    "dataplane/node": ("node.h release_probe.h",
+                       "protocol/wire dataplane/port consensus/machine storage security "
                        + node_parts("rings core edge persist reports stage raft bft")),
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
                                           "monitor/prometheus monitor/view dataplane/node " + node_parts("reports")),

@@ -41,11 +41,13 @@ enum log_level host_report_hold(struct host *host, char text[HOST_REPORT_BYTES])
                     now->health.level);
 }
 
+// After a restart, a node may not have replayed its level yet. The first group's file knows better.
 enum log_level host_report_too_old(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t member = host->seen.too_old_member;
     if (member == host->reported.too_old_member) return LEVEL_NONE;
     host->reported.too_old_member = member;
-    if (member == 0) return LEVEL_NONE;
+    if (member == 0 || host->has_level_file || wire_group_number(host->config.node.group) != 0)
+        return LEVEL_NONE;
     return host_say(host, text, LEVEL_ERROR,
                     "cannot serve while node %u runs a release before 0.8.0. " UPGRADE_WAYS_TEXT,
                     (unsigned)member);

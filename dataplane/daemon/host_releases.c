@@ -9,8 +9,8 @@
 #include <time.h>
 
 #include "clocks.h"
-#include "edge/release_probe.h"
 #include "host_internal.h"
+#include "release_probe.h"
 
 #define POLL_NS 500000
 

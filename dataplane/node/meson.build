@@ -1,11 +1,11 @@
 # The node and its stages. The only part of DPDK that they use is rte_ring, which works without EAL.
 inc_node = include_directories('.')
 node_lib = static_library('conclave_node',
-  'node.c', 'open.c', 'grow.c',
+  'node.c', 'open.c', 'grow.c', 'release_probe.c',
   'audit/audit.c',
   'comms/comms.c', 'comms/peers.c', 'comms/relay.c', 'comms/send.c',
   'core/core.c', 'core/node_memory.c',
-  'edge/gate.c', 'edge/release_probe.c', 'edge/stage_port.c',
+  'edge/gate.c', 'edge/stage_port.c',
   'persist/persist.c', 'persist/stage_wal.c', 'persist/write_budget.c',
   'reports/key_copier.c', 'reports/reports.c',
   'rings/rings.c',

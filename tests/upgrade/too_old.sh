@@ -34,7 +34,7 @@ is_refused_start
 equal "$(contents)" "$before" "the data directory"
 mv "$directory" "$directory.away"
 is_refused_start
-equal "$(find "$directory" -type f -size +0)" '' "the files of a new directory"
+equal "$(ls -A "$directory")" lock "the files of a new directory"
 rm -r "$directory"
 mv "$directory.away" "$directory"
 old_start 1
@@ -43,13 +43,12 @@ wait_caught_up 1
 cluster_stop "${nodes[@]}"
 
 if [ "$2" != bft ]; then
-    say "an old member that appears after the start keeps the level, and serves"
+    say "an old member that appears after the start keeps the level, and is named"
     cluster_start 1
     eventually "node 1 to answer" answers_status 1
     old_start "$last"
-    eventually "a write" ends_with 0 '' old_conclave put beside value
-    nodes_have() { conclave status -e "$(endpoint 1)" -w json | json_is ".nodes[] | $1"; }
-    nodes_have ".level == 13" || die "the level has risen beside an old member"
+    logs 1 "cannot serve while node $last runs a release before 0.8.0"
+    counter_is 1 node.levels_proposed 0 || die "node 1 has proposed a level beside an old member"
     cluster_stop 1 "$last"
     for node in "${nodes[@]}"; do expect 0 conclave upgrade hold "$(data_dir "$node")"; done
 fi

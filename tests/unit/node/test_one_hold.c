@@ -182,9 +182,14 @@ static void the_level_stays_while_a_member_reports_less(void **state) {
     assert_int_equal(level(), FEATURE_LEVEL_OLDEST_SERVED);
 }
 
-static void the_leader_yields_to_an_old_member(void **state) {
+static void the_leader_yields_to_an_old_member_once(void **state) {
     win_beside_an_old_member();
     assert_int_equal(raft_transferee(raft()), 3);
+    lead_for(300);
+    for (uint32_t i = 0; i < 300; i++) {
+        lead_for(10);
+        assert_int_equal(raft_transferee(raft()), 0);
+    }
 }
 
 // The member has answered as release 0.8.0, and now asks as an older one.
@@ -217,7 +222,7 @@ SUITE(one_hold) {
         UNSERVED_CLUSTER(nothing_is_served_until_the_level_has_risen),
         UNSERVED_CLUSTER(a_member_that_is_down_keeps_no_level_that_is_not_served),
         UNSERVED_CLUSTER(the_level_stays_while_a_member_reports_less),
-        UNSERVED_CLUSTER(the_leader_yields_to_an_old_member),
+        UNSERVED_CLUSTER(the_leader_yields_to_an_old_member_once),
         UNSERVED_CLUSTER(a_question_with_an_old_level_outweighs_an_earlier_answer),
     };
     return cmocka_run_group_tests_name("one_hold", tests, NULL, NULL);

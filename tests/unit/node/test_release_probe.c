@@ -1,8 +1,8 @@
 // What a node concludes about the members' releases before it starts
-// (dataplane/node/edge/release_probe.c). tests/upgrade/too_old.sh has the sealed frames.
-#include "edge/release_probe.h"
+// (dataplane/node/release_probe.c). tests/upgrade/too_old.sh has the sealed frames.
 #include "one_fixture.h"
 #include "port/port.h"
+#include "release_probe.h"
 #include "suite.h"
 
 #define OLD (FEATURE_LEVEL_OLDEST_SERVED - 1)

@@ -245,6 +245,8 @@ void membership_on_hello(struct membership *membership, const struct wire_hello 
     peer->hello.said = *hello;
     peer->hello.holds = hello->holds != 0;
     peer->hello.heard_ns = membership->core->now_ns;
+    if (hello->level < FEATURE_LEVEL_OLDEST_SERVED && !machine_is_served(membership->machine))
+        membership->core->too_old_member = membership_find_too_old(membership);
     membership->hello_exchange.due_ns = 0; // this may have been the last missing answer
 }
 

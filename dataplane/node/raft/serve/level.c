@@ -26,11 +26,12 @@ uint64_t raft_service_level_due_ns(const struct raft_service *service) {
     return next_proposal_ns(service);
 }
 
-// This node cannot serve beside such a member, but the member can. So clients keep their leases.
+// This node cannot serve beside such a member, but the other nodes may be able to serve without this
+// one. If the lead comes back, they are not, and it stays here.
 static void yield_to_old_member(struct raft_service *service) {
     uint16_t old = membership_find_too_old(service->membership);
-    if (old == 0) return;
-    service->core->too_old_member = old;
+    if (old == 0 || old == service->maintenance.yielded_to) return;
+    service->maintenance.yielded_to = old;
     (void)membership_hand_over(service->membership, old);
 }
 

@@ -122,6 +122,7 @@ struct maintenance {
     uint64_t ticked_ns;    // cluster time of the last tick proposed
     uint64_t ticked_index; // entries up to here need no further tick
     uint64_t raised_ns;    // when this leader last proposed a higher feature level. 0: never
+    uint16_t yielded_to;   // the last too old member that this node has asked to lead. 0: none
     bool level_is_newest;  // the cluster's feature level is the highest that this release knows
 };
 

@@ -3,7 +3,7 @@
 
 #include "byzantine.h"
 #include "conclave_random.h"
-#include "gate.h"
+#include "edge/edge.h"
 #include "wire.h"
 
 #define ASK_AGAIN_NS (20 * MS_NS)
