@@ -19,7 +19,8 @@ combine() { # NAME BUILD-OF-CLIENTS BUILD-OF-NODES
 
 declare -A RUNNING
 start_transcript() { # LABEL SOURCE-TREE CONCLAVE FILE
-    python3 "$2/tests/cli/run.py" "$3" "$4" > "$work/$1.log" 2>&1 &
+    # The transcripts send SIGINT, which a background job would ignore.
+    env --default-signal=INT,QUIT python3 "$2/tests/cli/run.py" "$3" "$4" > "$work/$1.log" 2>&1 &
     RUNNING[$1]=$!
 }
 finish_transcripts() {
