@@ -99,6 +99,7 @@ static _Noreturn void run_here(const struct shell *shell, char **words, int coun
     (void)prctl(PR_SET_PDEATHSIG, SIGTERM); // releases what the line holds, however the shell ends
     (void)signal(SIGINT, behind ? SIG_IGN : SIG_DFL);
     if (behind) take_input_away();
+    words[count] = NULL; // a CMD must not get the &
     struct cli cli = {.subcommands = shell->cli->subcommands,
                       .program = shell->cli->program,
                       .work = shell->cli->work,
