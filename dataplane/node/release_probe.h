@@ -1,6 +1,6 @@
 // Finds out whether a member runs a release that is too old, before a node opens its data.
 //
-// The probe borrows the node's port, and sends a WIRE_HELLO to each other node of the configuration.
+// The probe borrows the node's port, and sends a WIRE_HELLO to each other configured node.
 // Only an answer with the question's nonce proves that a member is old, so a stale frame cannot
 // prevent a start. With [security], that answer must be sealed like any other frame of the member.
 // In the Byzantine mode, nodes don't answer, but send their level in each sealed WIRE_BFT_STATE.

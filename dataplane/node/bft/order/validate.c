@@ -107,7 +107,8 @@ static enum validation check_own_command(const struct order *order,
     }
 }
 
-// The proposal counts as the primary's copy. An applied request needs new copies: its client may be revoked by now.
+// The proposal counts as the primary's copy. An applied request needs new copies: its client may be
+// revoked by now.
 static enum validation check_request(struct order *order, const struct raft_entry *entry) {
     struct slot *slot = slot_find(order, entry->data, entry->length);
     if (slot == NULL) return VALIDATION_UNKNOWN;
