@@ -1,4 +1,5 @@
 """Rules on the text of the sources: lengths, the headers of libraries, old features, and who may print."""
+
 import re
 import subprocess
 

@@ -11,8 +11,8 @@
 // The mirror opens when it has reached a barrier that was sent after the load. What has come from a
 // file or another gateway is then compared with the nodes (verifier.c).
 //
-// No load begins while the cluster is below FEATURE_LEVEL_OLDEST_SERVED. A cluster's level never falls, so
-// whoever finds the mirror open may use all features up to that level.
+// No load begins while the cluster is below FEATURE_LEVEL_OLDEST_SERVED. A cluster's level never
+// falls, so whoever finds the mirror open may use all features up to that level.
 #ifndef CONCLAVE_GATEWAY_SYNCER_H
 #define CONCLAVE_GATEWAY_SYNCER_H
 
@@ -48,7 +48,7 @@ struct syncer *syncer_create(struct keyspace *keyspace, struct image_content con
                              struct syncer_source source, syncer_news_fn on_news, void *context);
 void syncer_tick(struct syncer *syncer); // at least every SYNCER_TICK_NS
 struct origin syncer_origin(const struct syncer *syncer);
-// Has the cluster's last answer shown a level below FEATURE_LEVEL_OLDEST_SERVED? The syncer then retries.
+// Has the cluster's last answer shown that its level is too low? The syncer then keeps asking.
 bool syncer_lacks_level(const struct syncer *syncer);
 void syncer_stop(struct syncer *syncer); // before the engine is closed
 void syncer_free(struct syncer *syncer); // after the engine is closed

@@ -9,6 +9,7 @@ import conclave.LeaderObserver;
 import conclave.Leadership;
 import conclave.LeaseOptions;
 import conclave.Lock;
+import conclave.LockOptions;
 import conclave.Watch;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -4,8 +4,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The program's future of a call. If the program completes it, the call ends before its stages
- * run and its waiters wake, which may make the next call.
+ * The program's future of a call. If the program completes it, the call ends before its stages run
+ * and its waiters wake, which may make the next call.
  */
 final class Promise<T> extends CompletableFuture<T> {
   private final Runnable giveUp;
