@@ -186,7 +186,7 @@ class SmallManual(unittest.TestCase):
         (self.root / "packaging/site/references.py").write_text("def references(*_): return {'a.h': 'C', 'a.py': 'P'}")
         for folder in "docs", "scripts":
             (self.root / folder).mkdir()
-        for script in "site", "lib.sh":
+        for script in "site", "lib.sh", "python_env.sh":
             shutil.copy(ROOT / "scripts" / script, self.root / "scripts")
         (self.root / "scripts/reference").symlink_to(shutil.which("true"))
         (self.root / "README.md").write_text("# Overview\n")
