@@ -95,13 +95,13 @@ class Process:
     """A command whose output is collected as it comes."""
 
     def __init__(self, command, shell_dir, env):
+        self.started = time.monotonic()
         self.begin(subprocess.Popen(["sh", "-c", command], cwd=shell_dir, env=env,
                                     stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                     stderr=subprocess.STDOUT))
         self.collect(self.process.stdout.fileno())
 
     def begin(self, process):
-        self.started = time.monotonic()
         self.process = process
         self.unread = b""
         self.changed = threading.Condition()
@@ -175,6 +175,7 @@ class Terminal(Process):
         modes[3] &= ~termios.ECHO
         termios.tcsetattr(slave, termios.TCSANOW, modes)
         env = dict(env, PS1="", PS2="", TERM="dumb")
+        self.started = time.monotonic()
         self.begin(subprocess.Popen(
             ["bash", "--norc", "--noediting", "-i"], cwd=shell_dir, env=env, stdin=slave,
             stdout=slave, stderr=slave, start_new_session=True,
