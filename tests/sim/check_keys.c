@@ -118,8 +118,7 @@ static void gather(struct keys *k, const struct history_operation *o) {
     for (uint32_t i = 0; has_steps && i < asked->list.count; i++) {
         const struct history_part *part = &k->h->parts[asked->list.first + i];
         bool expires = part->what == WIRE_OP_PUT && (part->a != 0 || part->b != 0);
-        if (part->what == WIRE_OP_DELETE || expires)
-            may_take(k, part->name, o->invoked_ns);
+        if (part->what == WIRE_OP_DELETE || expires) may_take(k, part->name, o->invoked_ns);
     }
     if (o->returned_ns == 0) return;
     bool over = o->status == WIRE_NO_LEASE || (asked->op == WIRE_OP_LEASE_REVOKE && o->status == 0);

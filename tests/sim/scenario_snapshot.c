@@ -92,13 +92,13 @@ void play_applied_apart(struct scenario *s) {
     GIVEN(s, scenario_snapshot(s, 1) == 0);
     sim_disk_hold(scenario_machine(s, 1)->disk, "wal-");
     uint64_t base = raft_last(scenario_raft(s, 1));
-    caller_fill_entries(c, 1, 8);
-    AWAIT(s, 50, scenario_applied(s, 1) == base + 8);
-    caller_fill_entries(c, 1, 4);
-    AWAIT(s, 50, raft_commit(scenario_raft(s, 1)) == base + 12);
+    caller_fill(c, 1, 8); // four of them share an entry
+    AWAIT(s, 50, scenario_applied(s, 1) == base + 2);
+    caller_fill(c, 1, 4);
+    AWAIT(s, 50, raft_commit(scenario_raft(s, 1)) == base + 3);
     sim_disk_let_go(scenario_machine(s, 1)->disk, 1);
     AWAIT(s, 200, scenario_snapshot(s, 1) != 0);
-    GIVEN(s, raft_durable(scenario_raft(s, 1)) == base + 8);
+    GIVEN(s, raft_durable(scenario_raft(s, 1)) == base + 2);
     sim_disk_hold(scenario_machine(s, 1)->disk, NULL);
     AWAIT(s, 200, raft_durable(scenario_raft(s, 1)) == raft_last(scenario_raft(s, 1)));
     scenario_crash(s, 1, ALL_LANDS);

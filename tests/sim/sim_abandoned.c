@@ -1,4 +1,5 @@
-// Starts a client's calls on keys, and follows the changes that it gives up, or that time out. Checked during the run:
+// Starts a client's calls on keys, and follows the changes that it gives up, or that time out.
+// Checked during the run:
 //   - the client never sends such a change again;
 //   - once it has the result of a change that it started later, the cluster would refuse the
 //     abandoned one, whenever a datagram with it arrives.

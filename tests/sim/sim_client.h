@@ -103,7 +103,7 @@ struct key_call {
     uint64_t begun_ns;
     uint32_t record;                 // of a transaction: its number in the history; 0: none
     uint32_t conditions, actions[2]; // of a transaction; by result.succeeded
-    bool changes, is_single, reads_values;
+    bool changes, is_single, needs_no_results, reads_values;
 };
 
 enum fate { FATE_READ = 1, FATE_REFUSED = 2 };

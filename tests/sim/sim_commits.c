@@ -89,12 +89,14 @@ static void write_large(struct client *client) {
         steps[count++] = (struct conclave_step){CONCLAVE_IF_VERSION, .name = some_name(client),
                                                 .name_length = NAME_BYTES};
     struct conclave_step *put = &steps[count++];
-    *put = (struct conclave_step){CONCLAVE_DO_PUT, .name = some_name(client),
-                                  .name_length = NAME_BYTES, .value = value,
-                                  .value_length = length};
+    *put =
+        (struct conclave_step){CONCLAVE_DO_PUT, .name = some_name(client),
+                               .name_length = NAME_BYTES, .value = value, .value_length = length};
     if (sim_draw(sim, 2) == 0) put->ttl_ms = sim_draw(sim, 2000);
     if (sim_draw(sim, 2) == 0) steps[count++] = draw_further_action(client, value);
-    const struct engine_transaction transaction = {steps, count, .is_single = count == 1};
+    struct engine_transaction transaction = {steps, count, .is_single = count == 1};
+    if (count > 1 && steps[count - 1].kind != CONCLAVE_DO_GET) // as a gateway does
+        transaction.needs_no_results = sim_draw(sim, 2) == 0;
     commits->writing = abandoned_transact(client, &transaction, on_transacted);
 }
 

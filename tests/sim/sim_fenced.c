@@ -160,7 +160,8 @@ void fenced_load(struct worker *worker) {
     if (sim_draw(worker_sim(worker), 3) == 0) return; // it reads something else
     struct errand *errand = errand_begin(worker);
     const struct engine_task task = {errand_task(errand), on_loaded, errand};
-    if (errand_started(errand, engine_get(worker_engine(worker), worker_clock(worker), &get, &task)))
+    if (errand_started(errand,
+                       engine_get(worker_engine(worker), worker_clock(worker), &get, &task)))
         worker->next_ns = UINT64_MAX;
 }
 
@@ -195,9 +196,9 @@ static void look_at_key(const struct machine *machine, uint32_t number) {
     sim_trace(sim, "write %s takes effect", stamp);
     struct history_effect *effect = history_add_effect(sim->recorder.history);
     if (effect == NULL) return;
-    *effect = (struct history_effect){sim->now_ns, key->modified,
-                                      (uint32_t)strtoul(stamp, NULL, 10),
-                                      .late = strchr(stamp, 'l') != NULL};
+    *effect =
+        (struct history_effect){sim->now_ns, key->modified, (uint32_t)strtoul(stamp, NULL, 10),
+                                .late = strchr(stamp, 'l') != NULL};
 }
 
 void sim_fenced_applied(const struct machine *machine, uint64_t index,

@@ -36,10 +36,10 @@ struct errand { // an open operation, and the context of its callback
     struct program *program;
     struct worker *worker; // waits for it; or NULL
     bool open;
-    bool is_bare;                 // a release by token
-    bool must_fail;               // the release of a grant that was no longer held
-    uint8_t form;                 // of a write
-    struct fence fence;           // of a write or a release. Token 0: it ends no exclusive hold
+    bool is_bare;       // a release by token
+    bool must_fail;     // the release of a grant that was no longer held
+    uint8_t form;       // of a write
+    struct fence fence; // of a write or a release. Token 0: it ends no exclusive hold
     char stamp[24];
 };
 
@@ -50,7 +50,7 @@ struct worker {
     uint32_t lock;    // number of the target
     uint8_t mode;
     bool bare, keeps, listens; // how it has acquired
-    bool has_worked; // in this mode
+    bool has_worked;           // in this mode
     bool has_upgraded;
     bool upgrades;     // `awaited` is a conversion up
     bool is_owed;      // a notice
@@ -108,8 +108,8 @@ static inline void program_count(const struct program *program, enum sim_hold_co
 struct errand *errand_begin(struct worker *worker); // and the worker waits for it
 bool errand_started(struct errand *errand, uint16_t status);
 struct key_task *errand_task(const struct errand *errand); // its memory, if it reads or writes
-struct worker *errand_end(struct errand *errand); // that has waited; or NULL
-void errand_leave(struct worker *worker);         // it goes on without the result
+struct worker *errand_end(struct errand *errand);          // that has waited; or NULL
+void errand_leave(struct worker *worker);                  // it goes on without the result
 void worker_pause(struct worker *worker);
 // It stops waiting for its errand after less than this time, in one of so many cases.
 void worker_await(struct worker *worker, uint64_t timeout_ns, uint32_t one_in);

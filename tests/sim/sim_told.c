@@ -58,6 +58,7 @@ void told_begin(struct key_call *call, const struct engine_transaction *transact
     struct history_operation *o = add_call(call->client, call->begun_ns);
     call->record = o != NULL ? history->operation_count : 0;
     call->is_single = transaction->is_single;
+    call->needs_no_results = transaction->needs_no_results;
     for (size_t i = 0; i < transaction->count; i++) {
         const struct conclave_step *step = &transaction->steps[i];
         call->conditions += !is_action(step);
@@ -92,8 +93,6 @@ static void add_results(const struct key_call *call, struct history_operation *o
     const struct conclave_txn_result single = {.revision = result->revision,
                                                .version = result->version};
     const struct conclave_txn_result *next = call->is_single ? &single : result->results;
-    o->token = result->revision;
-    o->amount = call->is_single || result->succeeded;
     for (uint32_t i = 0; i < o->asked.list.count; i++) {
         const struct history_part *step = &history->parts[o->asked.list.first + i];
         if (step->what >= WIRE_COMPARES && step->more != o->amount)
@@ -107,18 +106,22 @@ static void check_shape(const struct key_call *call, const struct conclave_resul
         sim_broken(client->sim, "client %u gets %u results for %u actions", client->number,
                    result->listed, call->actions[result->succeeded]);
     if (!result->succeeded && result->step >= call->conditions)
-        sim_broken(client->sim, "a transaction of client %u fails at step %u, but has %u conditions",
+        sim_broken(client->sim,
+                   "a transaction of client %u fails at step %u, but has %u conditions",
                    client->number, result->step, call->conditions);
 }
 
 void told_end(const struct key_call *call, const struct conclave_result *result) {
     struct sim *sim = call->client->sim;
-    if (result->status == CONCLAVE_OK && !call->is_single) check_shape(call, result);
+    bool has_run = result->status == CONCLAVE_OK, has_list = !call->needs_no_results;
+    if (has_run && has_list && !call->is_single) check_shape(call, result);
     if (call->record == 0 || result->status == CONCLAVE_UNKNOWN) return;
     struct history_operation *o = &sim->recorder.history->operations[call->record - 1];
     o->returned_ns = sim->now_ns;
     o->status = (uint16_t)result->status;
-    if (result->status == CONCLAVE_OK) add_results(call, o, result);
+    o->token = result->revision;
+    o->amount = call->is_single || result->succeeded;
+    if (has_run && has_list) add_results(call, o, result);
 }
 
 // ---------------------------------------------------------------- reads

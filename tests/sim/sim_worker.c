@@ -237,8 +237,11 @@ void worker_release(struct worker *worker) {
     if (worker->upgrades) program_count(worker->program, SIM_HOLD_RELEASED_UPGRADE);
     bool holds = worker_holds(worker), succeeds = holds;
     const struct fence fence = {holds && worker->mode == WIRE_MODE_EXCLUSIVE ? worker->token : 0,
-                                worker->lease_id, worker->hold, engine_counter(engine, ENGINE_COUNT_KEPT_EVICTED),
-                                worker->lock, worker->record};
+                                worker->lease_id,
+                                worker->hold,
+                                engine_counter(engine, ENGINE_COUNT_KEPT_EVICTED),
+                                worker->lock,
+                                worker->record};
     uint64_t way = sim_draw(sim, 3);
     trace(worker, "releases in way", way);
     if (way == 0 && worker_release_kept(worker)) {
@@ -355,14 +358,13 @@ static void acquire(struct worker *worker) {
     choose(worker);
     const struct engine_user user = {NULL, worker->listens ? ignore_wanted_grant : NULL, worker};
     uint64_t keep_ns = worker->keeps ? keeps_ns[sim_draw(sim, 3)] : 0;
-    const struct engine_acquire_options want = {
-        .mode = worker->mode,
-        .name = name_of(worker),
-        .name_length = (uint32_t)strlen(name_of(worker)),
-        .lease = worker->lease_id,
-        .wait_ms = waits_ms[sim_draw(sim, WAITS)],
-        .keep_ns = keep_ns,
-        .user = worker->bare ? NULL : &user};
+    const struct engine_acquire_options want = {.mode = worker->mode,
+                                                .name = name_of(worker),
+                                                .name_length = (uint32_t)strlen(name_of(worker)),
+                                                .lease = worker->lease_id,
+                                                .wait_ms = waits_ms[sim_draw(sim, WAITS)],
+                                                .keep_ns = keep_ns,
+                                                .user = worker->bare ? NULL : &user};
     struct engine_result reused = {0};
     trace(worker, "asks in mode", worker->mode);
     if (worker->keeps && sim_draw(sim, 2) == 0)
