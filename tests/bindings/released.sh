@@ -175,13 +175,15 @@ fi
 
 needs_released_commit
 rm -rf "$old" && mkdir -p "$old"
-git archive "$RELEASED" examples docs/guides docs/reference tests/bindings tests/harness |
+git archive "$RELEASED" examples docs/guides docs/reference tests/{bindings,harness,gateway/trial} |
     tar x -C "$old"
 printf '#!/bin/bash\nexec %q "$@"\n' "$ROOT/tests/bindings/cluster.sh" \
     > "$old/tests/bindings/cluster.sh"
 
 shift
 [ $# != 0 ] || set -- c cpp rust java go python
+# The languages run without a network, so Cargo must fetch its crates here.
+[[ " $* " != *' rust '* ]] || (. tests/bindings/rust/lib.sh && prepare "$BUILD") || [ $? = 77 ]
 declare -A jobs
 for language; do
     ONE_LANGUAGE=1 tests/harness/own_network.sh tests/bindings/released.sh "$BUILD" "$language" \
