@@ -164,6 +164,8 @@ void sim_bft_step(struct sim *sim) {
     bool begun = sim->stats.applied > 0;
     for (uint32_t i = 0; i < bft->voters; i++)
         begun &= !sim->machines[i].lacks && sim->machines[i].checked > 0;
+    // The first batch raises the feature level, so that lie would come too late.
+    begun |= sim->options.script != NULL && sim->options.script->lies == 1u << LIE_EARLY;
     if (begun && !bft->lying) sim_trace(sim, "the liars begin");
     bft->lying |= begun;
     if (sim->options.script != NULL && sim->options.script->observe != NULL)
