@@ -3,6 +3,7 @@
 #define CONCLAVE_DURATION_H
 
 #include <stdbool.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -43,9 +44,9 @@ static inline bool duration_take_part(const char **text, size_t *unit, uint64_t 
         if (strlen(name) != letters || memcmp(name, *text, letters) != 0) continue;
         uint64_t worth = duration_units[(*unit)++].us / step_us, part;
         uint64_t rest = worth / scale * fraction + worth % scale * fraction / scale;
-        bool over = __builtin_mul_overflow(whole, worth, &part);
-        over |= __builtin_add_overflow(part, rest, &part);
-        over |= __builtin_add_overflow(*steps, part, steps);
+        bool over = ckd_mul(&part, whole, worth);
+        over |= ckd_add(&part, part, rest);
+        over |= ckd_add(steps, *steps, part);
         if (over) *steps = DURATION_TOO_LONG;
         *text += letters;
         return true;

@@ -2,6 +2,7 @@
 // of reading a part of them. Durations and sizes need a unit.
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base.h"
@@ -116,8 +117,8 @@ static const char *take_digits(const char *text, uint32_t base, uint64_t *number
                          : *at >= 'A' && *at <= 'F' ? (uint32_t)(*at - 'A' + 10)
                                                     : base;
         if (digit >= base) return at == text ? NULL : at;
-        if (*number > (UINT64_MAX - digit) / base) *overflow = true;
-        *number = *number * base + digit;
+        *overflow |= ckd_mul(number, *number, base);
+        *overflow |= ckd_add(number, *number, digit);
     }
 }
 
@@ -132,7 +133,7 @@ static enum config_parsed parse_duration(const char *value, uint64_t *ns) {
             text[length++] = (char)tolower((unsigned char)*at);
     text[length] = 0;
     if (!duration_parse(text, 1, &us)) return CONFIG_PARSED_NOT;
-    return __builtin_mul_overflow(us, US_NS, ns) ? CONFIG_PARSED_OVERFLOW : CONFIG_PARSED;
+    return ckd_mul(ns, us, US_NS) ? CONFIG_PARSED_OVERFLOW : CONFIG_PARSED;
 }
 
 enum config_parsed config_parse_number(enum config_kind kind, const char *value, uint64_t *number) {
@@ -144,8 +145,7 @@ enum config_parsed config_parse_number(enum config_kind kind, const char *value,
     if (*rest == ' ') rest++;
     for (const struct unit *u = units_of(kind); u->name != NULL; u++) {
         if (strcasecmp(rest, u->name) != 0) continue;
-        if (overflow || *number > UINT64_MAX / u->worth) return CONFIG_PARSED_OVERFLOW;
-        *number *= u->worth;
+        if (overflow || ckd_mul(number, *number, u->worth)) return CONFIG_PARSED_OVERFLOW;
         return CONFIG_PARSED;
     }
     return CONFIG_PARSED_NOT;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,8 +22,8 @@ bool number_of(const char *text, uint64_t *number) {
     bool over = false;
     for (; text[digits] >= '0' && text[digits] <= '9'; digits++) {
         uint64_t digit = (uint64_t)(text[digits] - '0');
-        over |= __builtin_mul_overflow(value, 10, &value);
-        over |= __builtin_add_overflow(value, digit, &value);
+        over |= ckd_mul(&value, value, 10);
+        over |= ckd_add(&value, value, digit);
     }
     *number = over ? UINT64_MAX : value;
     return digits > 0 && text[digits] == 0;

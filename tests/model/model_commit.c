@@ -1,4 +1,5 @@
 // See model.h: commits, and the end of keys and uploads whose time is over.
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -137,7 +138,7 @@ static bool guard_holds(struct model *m, const struct step *guard) {
 static bool find_sum(const struct step *add, const struct model_key *old, int64_t *sum) {
     *sum = 0;
     return (old == NULL || model_read_number(old->value, sum)) &&
-           !__builtin_add_overflow(*sum, (int64_t)add->is.amount, sum);
+           !ckd_add(sum, *sum, (int64_t)add->is.amount);
 }
 
 // The key as this put or add leaves it. `old` may be NULL.

@@ -2,6 +2,7 @@
 #include "model.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #define SECOND 1000000000ull
@@ -196,7 +197,7 @@ static struct model_answer add_to_key(struct model *m, struct model_text name, i
     const struct model_key *key = model_key(&m->keys, name);
     int64_t sum = 0;
     if (key != NULL && !model_read_number(key->value, &sum)) return model_refusal(WIRE_MISMATCH);
-    if (__builtin_add_overflow(sum, addend, &sum)) return model_refusal(WIRE_MISMATCH);
+    if (ckd_add(&sum, sum, addend)) return model_refusal(WIRE_MISMATCH);
     return set_number(m, name, sum);
 }
 

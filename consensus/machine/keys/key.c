@@ -13,6 +13,8 @@
 // The entry that ends a lease also deletes the keys that are bound to the lease. Until that entry
 // is applied, clients can read the keys, even after the lease's deadline. If that matters to a
 // client, it asks for the state of the lease.
+#include <stdckdint.h>
+
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 
@@ -157,7 +159,7 @@ static bool add_to_counter(const struct machine *m, struct key_change *change) {
     if (key != NULL && !text_read_number(m, key->value, key->value_length, &sum)) return false;
     if (change->absolute)
         sum = (int64_t)change->addend;
-    else if (__builtin_add_overflow(sum, (int64_t)change->addend, &sum))
+    else if (ckd_add(&sum, sum, (int64_t)change->addend))
         return false;
     change->value = change->sum;
     change->value_length = (uint16_t)text_number(sum, change->sum);

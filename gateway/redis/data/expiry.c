@@ -1,5 +1,7 @@
 // The commands for TTLs. The cluster's time is not the time of day, so the gateways' common clock
 // converts a time of day to a TTL, and back.
+#include <stdckdint.h>
+
 #include "run.h"
 
 static int64_t day_ms(const struct run *run) {
@@ -11,8 +13,7 @@ static bool read_ms(struct run *run, uint32_t at, enum ttl_form form, int64_t le
     bool is_relative = form == TTL_SECONDS || form == TTL_MS;
     int64_t unit = form == TTL_SECONDS || form == TTL_AT_SECONDS ? 1000 : 1, now_ms = day_ms(run);
     if (!run_read_integer(run, at, ms)) return false;
-    if (*ms < least || __builtin_mul_overflow(*ms, unit, ms) ||
-        (is_relative && *ms > INT64_MAX - now_ms))
+    if (*ms < least || ckd_mul(ms, *ms, unit) || (is_relative && *ms > INT64_MAX - now_ms))
         return reply_error(run->reply, "ERR invalid expire time in '%s' command",
                            run->command->name);
     if (!is_relative) *ms = MAX(*ms, 0) - now_ms;

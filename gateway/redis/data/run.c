@@ -2,6 +2,7 @@
 #include "run.h"
 
 #include <math.h>
+#include <stdckdint.h>
 
 #include "commit/denials.h"
 
@@ -69,8 +70,7 @@ bool run_check_pattern(struct run *run, struct bytes pattern) {
 }
 
 bool run_add_integers(struct run *run, int64_t *sum, int64_t more) {
-    return require(run, !__builtin_add_overflow(*sum, more, sum),
-                   "increment or decrement would overflow");
+    return require(run, !ckd_add(sum, *sum, more), "increment or decrement would overflow");
 }
 
 bool run_add_floats(struct run *run, long double *sum, long double more) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <glib.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 bool number_read_integer(struct bytes text, int64_t *number) {
@@ -13,8 +14,8 @@ bool number_read_integer(struct bytes text, int64_t *number) {
     *number = 0;
     for (size_t i = 0; i < digits.length; i++) {
         int digit = digits.data[i] - '0';
-        if (digit < 0 || digit > 9 || __builtin_mul_overflow(*number, 10, number) ||
-            __builtin_add_overflow(*number, is_negative ? -digit : digit, number))
+        if (digit < 0 || digit > 9 || ckd_mul(number, *number, 10) ||
+            ckd_add(number, *number, is_negative ? -digit : digit))
             return false;
     }
     return true;
