@@ -73,6 +73,14 @@ extern "C" {
 #define CONCLAVE_SIZED(name)   __asm__(#name "_v1") // docs/reference/c.md explains these
 #define CONCLAVE_SIZED_2(name) __asm__(#name "_v2")
 
+// A program that ignores the status of such a call may work without its lock, or lose a write.
+#if (defined(__cplusplus) && __cplusplus >= 201703L) ||                                            \
+    (defined(__STDC_VERSION__) && __STDC_VERSION__ >= 202311L)
+#define CONCLAVE_MUST_CHECK [[nodiscard]]
+#else
+#define CONCLAVE_MUST_CHECK
+#endif
+
 // ---------------------------------------------------------------- status
 
 enum conclave_status {
@@ -388,13 +396,13 @@ struct conclave_grant_options { // zeros: exclusive, and don't wait
 //
 // Under one lease, a leadership or several names can't wait for a grant or another acquire of the
 // same name, and nothing can wait for their acquire. The call returns CONCLAVE_BUSY then.
-enum conclave_status conclave_grant_acquire_start(conclave_t *handle, const char *name,
-                                                  const struct conclave_grant_options *options,
-                                                  conclave_done_fn done, void *context)
-    CONCLAVE_SIZED(conclave_grant_acquire_start);
-enum conclave_status conclave_grant_acquire(conclave_t *handle, const char *name,
-                                            const struct conclave_grant_options *options,
-                                            struct conclave_grant *grant)
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_grant_acquire_start(conclave_t *handle, const char *name,
+                             const struct conclave_grant_options *options, conclave_done_fn done,
+                             void *context) CONCLAVE_SIZED(conclave_grant_acquire_start);
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_grant_acquire(conclave_t *handle, const char *name,
+                       const struct conclave_grant_options *options, struct conclave_grant *grant)
     CONCLAVE_SIZED(conclave_grant_acquire);
 // True while the grant is certainly yours, by the clock, unless an operator has just taken it away.
 // It never waits for the cluster or for a callback.

@@ -14,7 +14,7 @@
 
 #define SEALED_VERSION 2u
 
-enum sealed_kind {
+enum sealed_kind : uint8_t {
     SEALED_INWARD = 1, // a frame from the side that has opened the channel
     SEALED_OUTWARD,    // a frame to that side
     SEALED_CLOSE,      // like INWARD, without messages: the channel is no longer needed
@@ -33,7 +33,7 @@ enum sealed_kind {
 struct sealed_head {
     uint32_t magic;
     uint8_t version;
-    uint8_t kind;   // enum sealed_kind
+    enum sealed_kind kind;
     uint16_t flags; // of the frame, or of a COOKIE; else 0
     // Frames and RESET: the id that the frame's receiver has given to the channel. OPEN, ACCEPT and
     // REFUSE: the opener's id for the channel. Handshakes: a random number of the client.

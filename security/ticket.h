@@ -60,7 +60,7 @@ struct ticket {
 // The keys for the tickets of nodes have ids below this. Only a line in the log depends on that.
 #define TICKET_NODE_KEY_IDS 0x10000u
 
-enum ticket_use {
+enum ticket_use : uint32_t {
     TICKET_FOR_CLIENTS = 1,
     TICKET_FOR_NODES = 2,
     TICKET_FOR_ALL = 3, // the ticket comes from the cluster's secret
@@ -70,7 +70,7 @@ enum ticket_use {
 
 struct ticket_key {
     uint32_t id;
-    uint32_t use;   // enum ticket_use
+    enum ticket_use use;
     uint64_t end_s; // the key's tickets end then, whatever their own expiry is
     uint8_t bytes[16];
 };

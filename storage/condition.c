@@ -26,7 +26,7 @@ static enum store_condition recorded_condition(const struct store *store,
     if (store->found.more.magic == 0) return recovering ? STORE_LOST : STORE_WHOLE;
     // Entries that a leader has sent since then do not show what the previous disk had promised.
     if (store->found.more.condition == STORE_BLANK) return empty ? STORE_BLANK : STORE_LOST;
-    return (enum store_condition)store->found.more.condition;
+    return store->found.more.condition;
 }
 
 static enum store_condition choose_condition(const struct store *store,
@@ -120,6 +120,5 @@ void condition_evaluate(struct store *store, struct store_recovered *recovered) 
 
 enum store_condition condition_after(const struct store *store, bool recovering) {
     if (!recovering) return STORE_WHOLE;
-    return store->more.condition == STORE_WHOLE ? STORE_LOST
-                                                : (enum store_condition)store->more.condition;
+    return store->more.condition == STORE_WHOLE ? STORE_LOST : store->more.condition;
 }

@@ -85,7 +85,7 @@ struct store_options {
 // What a start concludes about the data directory. With any condition but STORE_WHOLE, the node
 // starts as `recovering` (raft_options). The condition survives restarts, until a hard state with
 // `recovering` false has been written.
-enum store_condition {
+enum store_condition : uint16_t {
     STORE_BLANK, // never used for a vote or an acknowledgement: a new or an emptied directory
     STORE_WHOLE, // has its term and vote. If the log was cut, there is a floor
     STORE_MOVED, // the files may be out of date: they are a copy, or log-end is damaged

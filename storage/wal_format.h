@@ -97,8 +97,8 @@ static_assert(sizeof(struct hard_state_block) == 48, "hard state is 48 bytes");
 #define HARD_UNFINISHED      2u // making that state is not finished: no node may start
 struct hard_state_extension {
     uint32_t magic;
-    uint16_t bytes;      // of this struct. Later releases may add fields at the end
-    uint16_t condition;  // enum store_condition
+    uint16_t bytes; // of this struct. Later releases may add fields at the end
+    enum store_condition condition;
     uint32_t crc;        // CRC32C of the hard state and this struct, with this field zero
     uint32_t promise_us; // the length of the last promise for reads by lease
     uint64_t disk_id;

@@ -183,7 +183,7 @@ bool survey_voters(const struct survey *survey, struct conclave_members *voters)
         struct conclave_member *voter = &voters->list[i];
         voter->votes = true;
         voter->goal = CONCLAVE_GOAL_VOTER;
-        voter->state = reporter->report.followers[i].progress.state;
+        voter->state = (enum conclave_member_state)reporter->report.followers[i].progress.state;
         voter->behind = reporter->report.followers[i].progress.behind;
         for (const struct fanout_node *n = fanout->nodes; n < fanout->nodes + fanout->count; n++)
             if (node_answered(n) && n->node.node == voter->id)

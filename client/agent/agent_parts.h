@@ -35,7 +35,7 @@ struct agent_terms { // the options of a lease. Locks with equal terms share one
     struct conclave_bytes note;
 };
 
-enum agent_lease_state { AGENT_LEASE_OPENING, AGENT_LEASE_OPEN, AGENT_LEASE_ENDED };
+enum agent_lease_state : uint8_t { AGENT_LEASE_OPENING, AGENT_LEASE_OPEN, AGENT_LEASE_ENDED };
 
 struct agent_lease {
     struct list_link link; // in its group's `pool` or `free_leases`
@@ -45,15 +45,15 @@ struct agent_lease {
     struct agent_item *owner; // the item as which the program has opened the lease
     uint64_t number;
     uint32_t users; // items that point to the lease
-    uint8_t state;  // enum agent_lease_state
-    bool pooled;    // acquires may choose the lease
-    bool sole;      // the lease serves one grant at a time
-    bool keeps;     // the lease may have locks that were released, but are kept for reuse
+    enum agent_lease_state state;
+    bool pooled; // acquires may choose the lease
+    bool sole;   // the lease serves one grant at a time
+    bool keeps;  // the lease may have locks that were released, but are kept for reuse
     struct agent_terms terms;
     char note[CONCLAVE_NOTE_MAX + 1];
 };
 
-enum agent_state {
+enum agent_state : uint8_t {
     AGENT_FREE,
     AGENT_PARKED,    // waits until fewer than `operations` calls run
     AGENT_RUNNING,   // the item's handle has the operation
@@ -84,7 +84,7 @@ struct agent_item {
     struct conclave_agent *agent;
     struct agent_group *group;
     uint64_t id;
-    uint8_t state;             // enum agent_state
+    enum agent_state state;
     uint8_t operation;         // enum conclave_agent_operation
     uint8_t weight;            // with AGENT_RUNNING: its share of the group's `running`
     enum conclave_status loss; // the reason, with AGENT_PARTLY and AGENT_LOST

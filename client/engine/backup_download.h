@@ -29,12 +29,12 @@ struct backup_download { // the caller zeroes the struct, and sets the first fou
     void *context;
     uint32_t open_max; // requests
 
-    struct engine_call call; // the request for a piece, without its offset
-    uint64_t total;          // bytes of the stream
-    uint64_t offset;         // of the block in the stream
-    uint32_t bytes, asked;   // the length of the block, and how much of it has been requested
-    uint32_t open;           // requests
-    uint16_t status;         // of the first request that failed
+    struct engine_call call;      // the request for a piece, without its offset
+    uint64_t total;               // bytes of the stream
+    uint64_t offset;              // of the block in the stream
+    uint32_t bytes, asked;        // the length of the block, and how much of it has been requested
+    uint32_t open;                // requests
+    enum wire_status_code status; // of the first request that failed
     struct backup_piece {
         struct backup_download *download;
         uint32_t at; // in the block
@@ -80,7 +80,7 @@ static inline bool backup_download_fill(struct backup_download *download) {
         *piece = (struct backup_piece){download, download->asked};
         struct engine_call call = download->call;
         call.offset = download->offset + download->asked;
-        uint16_t status =
+        enum wire_status_code status =
             download->start(download->context, &call, backup_download_take_piece, piece);
         if (status == ENGINE_LIMIT && download->open > 0) break;
         download->status = status;

@@ -55,8 +55,9 @@ void engine_forked(struct engine *engine, uint64_t now_ns, uint64_t seed);
 // All functions that start an operation return WIRE_OK, or the reason why it was not started:
 // WIRE_BAD_REQUEST, WIRE_BUSY, ENGINE_LIMIT or ENGINE_CLOSED. `done` may be NULL. It is called
 // exactly once after WIRE_OK, and otherwise never.
-uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
-                      engine_done_fn done, void *context);
+enum wire_status_code engine_start(struct engine *engine, uint64_t now_ns,
+                                   const struct engine_call *call, engine_done_fn done,
+                                   void *context);
 
 // ---------------------------------------------------------------- keys
 //
@@ -64,14 +65,16 @@ uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engin
 // They also return WIRE_TOO_LARGE, and CONCLAVE_SYSTEM if there is no memory.
 
 size_t engine_task_bytes(void);
-uint16_t engine_get(struct engine *engine, uint64_t now_ns,
-                    const struct engine_get_options *options, const struct engine_task *task);
-uint16_t engine_list(struct engine *engine, uint64_t now_ns,
-                     const struct conclave_list_options *options, const struct engine_task *task);
+enum wire_status_code engine_get(struct engine *engine, uint64_t now_ns,
+                                 const struct engine_get_options *options,
+                                 const struct engine_task *task);
+enum wire_status_code engine_list(struct engine *engine, uint64_t now_ns,
+                                  const struct conclave_list_options *options,
+                                  const struct engine_task *task);
 // Of a struct conclave_grant in a step, the engine uses only the id.
-uint16_t engine_transact(struct engine *engine, uint64_t now_ns,
-                         const struct engine_transaction *transaction,
-                         const struct engine_task *task);
+enum wire_status_code engine_transact(struct engine *engine, uint64_t now_ns,
+                                      const struct engine_transaction *transaction,
+                                      const struct engine_task *task);
 // Stops an open task from sending anything more. `done` runs at once, or with the next tick.
 void engine_give_up_task(struct key_task *task);
 
@@ -81,9 +84,9 @@ void engine_give_up_task(struct key_task *task);
 // name is copied. The result is WIRE_NOT_FOUND if the upload is gone, because the key has changed.
 // The timeout counts from the latest part, so that a watch gets past each value on a slow line too.
 // The timeout does not run while the fetch waits for a slot.
-uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
-                      uint32_t name_length, struct wire_large large, void *buffer,
-                      engine_done_fn done, void *context);
+enum wire_status_code engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
+                                   uint32_t name_length, struct wire_large large, void *buffer,
+                                   engine_done_fn done, void *context);
 // Ends the fetch, or the read or change of engine_start() that has this context, if
 // there is one. Calls `done` at once, with WIRE_CANCELLED, or with WIRE_UNKNOWN if the change was
 // sent. That change is never sent again. Releases, revocations and grants of leases go on.
@@ -91,18 +94,19 @@ void engine_give_up_call(struct engine *engine, const void *context);
 
 // ---------------------------------------------------------------- locks and elections
 
-uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
-                        const struct engine_acquire_options *options, engine_done_fn done,
-                        void *context);
+enum wire_status_code engine_acquire(struct engine *engine, uint64_t now_ns,
+                                     const struct engine_acquire_options *options,
+                                     engine_done_fn done, void *context);
 // Acquires several locks at once, or none of them. list: an array of struct wire_wanted, each
 // followed by its name, as in WIRE_OP_ACQUIRE_ALL. The engine copies it. In the result `amount` is
 // the position of the name that another client holds. `user` must not be NULL.
-uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
-                            uint32_t length, uint64_t lease, uint64_t wait_ms,
-                            const struct engine_user *user, engine_done_fn done, void *context);
-uint16_t engine_release(struct engine *engine, uint64_t now_ns,
-                        const struct engine_release_options *options, engine_done_fn done,
-                        void *context);
+enum wire_status_code engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
+                                         uint32_t length, uint64_t lease, uint64_t wait_ms,
+                                         const struct engine_user *user, engine_done_fn done,
+                                         void *context);
+enum wire_status_code engine_release(struct engine *engine, uint64_t now_ns,
+                                     const struct engine_release_options *options,
+                                     engine_done_fn done, void *context);
 // Ends the acquire with this context at once, if there is one, and calls its `done` with WIRE_CANCELLED.
 // The engine then withdraws the acquire at the cluster, as after WIRE_UNKNOWN.
 // A conversion of a hold goes on instead, until the cluster has cancelled or granted it. False: no
@@ -111,11 +115,11 @@ bool engine_give_up_claim(struct engine *engine, uint64_t now_ns, const void *co
 // Is the operation with this context an acquire that has re-entered? Then only its result is due.
 bool engine_has_reentered(const struct engine *engine, const void *context);
 
-uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
-                        const struct engine_convert_options *options, engine_done_fn done,
-                        void *context);
-uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
-                          uint32_t name_length, uint64_t lease);
+enum wire_status_code engine_convert(struct engine *engine, uint64_t now_ns,
+                                     const struct engine_convert_options *options,
+                                     engine_done_fn done, void *context);
+enum wire_status_code engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
+                                       uint32_t name_length, uint64_t lease);
 // Call this before engine_close(): it gives back all locks that are only kept. Returns the number
 // of such returns, other releases and abandoned acquires that the cluster has not yet confirmed.
 uint32_t engine_give_back_all(struct engine *engine, uint64_t now_ns);
@@ -125,8 +129,8 @@ uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
                            const struct engine_acquire_options *options, uint64_t *hold);
 
 // A hold is one acquire with an id (struct conclave_grant). A release also returns WIRE_NOT_HOLDER.
-uint16_t engine_hold_release(struct engine *engine, uint64_t now_ns, uint64_t hold,
-                             engine_done_fn done, void *context);
+enum wire_status_code engine_hold_release(struct engine *engine, uint64_t now_ns, uint64_t hold,
+                                          engine_done_fn done, void *context);
 // The fast path for a kept lock. After false, nothing has happened. Sets *goes_back if the next tick
 // returns the lock to the cluster.
 bool engine_hold_release_kept(struct engine *engine, uint64_t now_ns, uint64_t hold,
@@ -141,19 +145,22 @@ uint64_t engine_hold_token(const struct engine *engine, uint64_t now_ns, uint64_
 enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
                                         uint32_t name_length, uint64_t token,
                                         struct grant_reference *fence);
-void engine_fence_end(struct engine *engine, struct grant_reference fence, uint16_t status);
+void engine_fence_end(struct engine *engine, struct grant_reference fence,
+                      enum wire_status_code status);
 
 // Short forms for exclusive locks.
-static inline uint16_t engine_lock_acquire(struct engine *engine, uint64_t now_ns, const char *name,
-                                           uint32_t name_length, uint64_t lease, uint64_t wait_ms,
-                                           engine_done_fn done, void *context) {
+static inline enum wire_status_code engine_lock_acquire(struct engine *engine, uint64_t now_ns,
+                                                        const char *name, uint32_t name_length,
+                                                        uint64_t lease, uint64_t wait_ms,
+                                                        engine_done_fn done, void *context) {
     struct engine_acquire_options options = {
         .name = name, .name_length = name_length, .lease = lease, .wait_ms = wait_ms};
     return engine_acquire(engine, now_ns, &options, done, context);
 }
-static inline uint16_t engine_lock_release(struct engine *engine, uint64_t now_ns, const char *name,
-                                           uint32_t name_length, uint64_t token,
-                                           engine_done_fn done, void *context) {
+static inline enum wire_status_code engine_lock_release(struct engine *engine, uint64_t now_ns,
+                                                        const char *name, uint32_t name_length,
+                                                        uint64_t token, engine_done_fn done,
+                                                        void *context) {
     struct engine_release_options options = {
         .name = name, .name_length = name_length, .token = token};
     return engine_release(engine, now_ns, &options, done, context);
@@ -161,21 +168,21 @@ static inline uint16_t engine_lock_release(struct engine *engine, uint64_t now_n
 
 // ---------------------------------------------------------------- watches
 
-uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
-                           const struct engine_watch_options *options, uint64_t *id);
+enum wire_status_code engine_watch_open(struct engine *engine, uint64_t now_ns,
+                                        const struct engine_watch_options *options, uint64_t *id);
 bool engine_watch_close(struct engine *engine, uint64_t id); // false: there is no such watch
 
 // ---------------------------------------------------------------- leases that the engine renews
 
-uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
-                           const struct engine_lease_options *options, engine_done_fn done,
-                           void *context);
+enum wire_status_code engine_lease_keep(struct engine *engine, uint64_t now_ns,
+                                        const struct engine_lease_options *options,
+                                        engine_done_fn done, void *context);
 // Ends the engine_lease_keep() with this context at once, if there is one, and calls its `done` with
 // WIRE_CANCELLED. If the cluster grants the lease, it expires.
 void engine_give_up_lease(struct engine *engine, const void *context);
 // Stops renewing the lease, and revokes it.
-uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lease,
-                            engine_done_fn done, void *context);
+enum wire_status_code engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lease,
+                                         engine_done_fn done, void *context);
 // Only stops renewing the lease. False: the engine does not know this lease.
 bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t lease);
 // Reports the leases and holds that are lost by now, and calls no other callback. Unlike a tick,

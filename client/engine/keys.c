@@ -13,14 +13,16 @@ static bool begin(struct engine *engine, uint64_t now_ns, const struct engine_ta
     return !engine->requests.closed;
 }
 
-uint16_t engine_get(struct engine *engine, uint64_t now_ns,
-                    const struct engine_get_options *options, const struct engine_task *task) {
+enum wire_status_code engine_get(struct engine *engine, uint64_t now_ns,
+                                 const struct engine_get_options *options,
+                                 const struct engine_task *task) {
     if (!begin(engine, now_ns, task)) return ENGINE_CLOSED;
     return task_started(task->memory, get_start(task->memory, options));
 }
 
-uint16_t engine_list(struct engine *engine, uint64_t now_ns,
-                     const struct conclave_list_options *options, const struct engine_task *task) {
+enum wire_status_code engine_list(struct engine *engine, uint64_t now_ns,
+                                  const struct conclave_list_options *options,
+                                  const struct engine_task *task) {
     if (!begin(engine, now_ns, task)) return ENGINE_CLOSED;
     return task_started(task->memory, listing_start(task->memory, options));
 }
@@ -40,8 +42,8 @@ static uint32_t count_names(const struct engine *engine, const struct conclave_g
 }
 
 // A grant that has ended has no name any more. Its step only keeps the place, and is never sent.
-static uint16_t add_grant(struct engine *engine, struct key_task *task, struct conclave_step step,
-                          uint32_t origin) {
+static enum wire_status_code add_grant(struct engine *engine, struct key_task *task,
+                                       struct conclave_step step, uint32_t origin) {
     const struct conclave_grant *grant = step.grant;
     if (!grant || step.name_length != 0) return WIRE_BAD_REQUEST;
     struct engine_release_options lock = {.name = "?", .name_length = 1};
@@ -49,7 +51,7 @@ static uint16_t add_grant(struct engine *engine, struct key_task *task, struct c
     if (!hold_describe(&engine->locks, grant->id, 0, &lock) &&
         task->transaction.ended == CONCLAVE_NO_STEP)
         task->transaction.ended = task->transaction.count;
-    uint16_t status;
+    enum wire_status_code status;
     uint32_t index = 0;
     do {
         step.kind = lock.space == WIRE_SPACE_LOCK ? CONCLAVE_IF_LOCK : CONCLAVE_IF_LEADER;
@@ -61,7 +63,8 @@ static uint16_t add_grant(struct engine *engine, struct key_task *task, struct c
     return status;
 }
 
-static uint16_t add_prefix(struct key_task *task, struct conclave_step step, uint32_t origin) {
+static enum wire_status_code add_prefix(struct key_task *task, struct conclave_step step,
+                                        uint32_t origin) {
     char end[CONCLAVE_NAME_MAX];
     if (!name_fits(step.name, step.name_length) || step.value_length != 0) return WIRE_BAD_REQUEST;
     step.kind = CONCLAVE_DO_DELETE_RANGE;
@@ -70,8 +73,8 @@ static uint16_t add_prefix(struct key_task *task, struct conclave_step step, uin
     return transaction_copy_step(task, &step, origin);
 }
 
-static uint16_t copy_steps(struct engine *engine, struct key_task *task,
-                           const struct engine_transaction *given) {
+static enum wire_status_code copy_steps(struct engine *engine, struct key_task *task,
+                                        const struct engine_transaction *given) {
     if (!given->steps || given->count == 0 || given->count > CONCLAVE_LONG_STEPS_MAX)
         return WIRE_BAD_REQUEST;
     uint32_t count = 0;
@@ -79,7 +82,7 @@ static uint16_t copy_steps(struct engine *engine, struct key_task *task,
         const struct conclave_step *step = &given->steps[i];
         count += step->kind == CONCLAVE_IF_GRANT ? max_u32(count_names(engine, step->grant), 1) : 1;
     }
-    uint16_t status = transaction_reserve(task, count, given->is_single);
+    enum wire_status_code status = transaction_reserve(task, count, given->is_single);
     for (uint32_t i = 0; i < given->count && status == WIRE_OK; i++) {
         const struct conclave_step *step = &given->steps[i];
         if (step->kind == CONCLAVE_IF_GRANT)
@@ -94,7 +97,7 @@ static uint16_t copy_steps(struct engine *engine, struct key_task *task,
 
 // ---------------------------------------------------------------- fences
 
-static void end_fences(struct key_task *task, uint16_t status) {
+static void end_fences(struct key_task *task, enum wire_status_code status) {
     struct engine *engine = OBJECT_OF(task->transfers, engine, transfers);
     const struct task_transaction *txn = &task->transaction;
     for (uint32_t i = 0; i < txn->shape.conditions; i++)
@@ -126,12 +129,12 @@ static uint32_t begin_fences(struct engine *engine, struct task_transaction *txn
     return txn->ended;
 }
 
-uint16_t engine_transact(struct engine *engine, uint64_t now_ns,
-                         const struct engine_transaction *transaction,
-                         const struct engine_task *given) {
+enum wire_status_code engine_transact(struct engine *engine, uint64_t now_ns,
+                                      const struct engine_transaction *transaction,
+                                      const struct engine_task *given) {
     if (!begin(engine, now_ns, given)) return ENGINE_CLOSED;
     struct key_task *task = given->memory;
-    uint16_t status = copy_steps(engine, task, transaction);
+    enum wire_status_code status = copy_steps(engine, task, transaction);
     if (status != WIRE_OK) return task_started(task, status);
     uint32_t lost = begin_fences(engine, &task->transaction);
     if (lost != CONCLAVE_NO_STEP) {

@@ -8,17 +8,18 @@ static bool may_start(struct engine *engine, uint64_t now_ns) {
 
 // ---------------------------------------------------------------- requests
 
-uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
-                      engine_done_fn done, void *context) {
+enum wire_status_code engine_start(struct engine *engine, uint64_t now_ns,
+                                   const struct engine_call *call, engine_done_fn done,
+                                   void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return request_start(&engine->requests, call, done, context);
 }
 
 // ---------------------------------------------------------------- transfers
 
-uint16_t engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
-                      uint32_t name_length, struct wire_large large, void *buffer,
-                      engine_done_fn done, void *context) {
+enum wire_status_code engine_fetch(struct engine *engine, uint64_t now_ns, const char *name,
+                                   uint32_t name_length, struct wire_large large, void *buffer,
+                                   engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return fetch_start(&engine->transfers, name, name_length, large, buffer,
                        (struct transfer_parameters){done, context, .times_each_request = true});
@@ -30,9 +31,9 @@ void engine_give_up_call(struct engine *engine, const void *context) {
 
 // ---------------------------------------------------------------- leases
 
-uint16_t engine_lease_keep(struct engine *engine, uint64_t now_ns,
-                           const struct engine_lease_options *options, engine_done_fn done,
-                           void *context) {
+enum wire_status_code engine_lease_keep(struct engine *engine, uint64_t now_ns,
+                                        const struct engine_lease_options *options,
+                                        engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return lease_keep(&engine->locks, options, done, context);
 }
@@ -41,8 +42,8 @@ void engine_give_up_lease(struct engine *engine, const void *context) {
     lease_give_up(&engine->locks, context);
 }
 
-uint16_t engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lease,
-                            engine_done_fn done, void *context) {
+enum wire_status_code engine_lease_close(struct engine *engine, uint64_t now_ns, uint64_t lease,
+                                         engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return lease_close(&engine->locks, lease, done, context);
 }
@@ -66,23 +67,24 @@ uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns,
 
 // ---------------------------------------------------------------- locks and elections
 
-uint16_t engine_acquire(struct engine *engine, uint64_t now_ns,
-                        const struct engine_acquire_options *options, engine_done_fn done,
-                        void *context) {
+enum wire_status_code engine_acquire(struct engine *engine, uint64_t now_ns,
+                                     const struct engine_acquire_options *options,
+                                     engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return claim_start(&engine->locks, options, done, context);
 }
 
-uint16_t engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
-                            uint32_t length, uint64_t lease, uint64_t wait_ms,
-                            const struct engine_user *user, engine_done_fn done, void *context) {
+enum wire_status_code engine_acquire_all(struct engine *engine, uint64_t now_ns, const void *list,
+                                         uint32_t length, uint64_t lease, uint64_t wait_ms,
+                                         const struct engine_user *user, engine_done_fn done,
+                                         void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return acquire_all_start(&engine->locks, list, length, lease, wait_ms, user, done, context);
 }
 
-uint16_t engine_release(struct engine *engine, uint64_t now_ns,
-                        const struct engine_release_options *options, engine_done_fn done,
-                        void *context) {
+enum wire_status_code engine_release(struct engine *engine, uint64_t now_ns,
+                                     const struct engine_release_options *options,
+                                     engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return grant_release(&engine->locks, options, done, context);
 }
@@ -101,21 +103,21 @@ bool engine_has_reentered(const struct engine *engine, const void *context) {
     return false;
 }
 
-uint16_t engine_convert(struct engine *engine, uint64_t now_ns,
-                        const struct engine_convert_options *options, engine_done_fn done,
-                        void *context) {
+enum wire_status_code engine_convert(struct engine *engine, uint64_t now_ns,
+                                     const struct engine_convert_options *options,
+                                     engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return convert_start(&engine->locks, options, done, context);
 }
 
-uint16_t engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
-                          uint32_t name_length, uint64_t lease) {
+enum wire_status_code engine_give_back(struct engine *engine, uint64_t now_ns, const char *name,
+                                       uint32_t name_length, uint64_t lease) {
     requests_advance(&engine->requests, now_ns);
     return keep_no_longer(&engine->locks, name, name_length, lease);
 }
 
-uint16_t engine_hold_release(struct engine *engine, uint64_t now_ns, uint64_t hold,
-                             engine_done_fn done, void *context) {
+enum wire_status_code engine_hold_release(struct engine *engine, uint64_t now_ns, uint64_t hold,
+                                          engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return hold_release(&engine->locks, hold, done, context);
 }
@@ -140,7 +142,8 @@ enum engine_standing engine_fence_begin(struct engine *engine, const char *name,
     return fence_begin(&engine->locks, name, name_length, token, fence);
 }
 
-void engine_fence_end(struct engine *engine, struct grant_reference fence, uint16_t status) {
+void engine_fence_end(struct engine *engine, struct grant_reference fence,
+                      enum wire_status_code status) {
     fence_end(&engine->locks, fence, status);
 }
 
@@ -158,8 +161,8 @@ uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
 
 // ---------------------------------------------------------------- watches
 
-uint16_t engine_watch_open(struct engine *engine, uint64_t now_ns,
-                           const struct engine_watch_options *options, uint64_t *id) {
+enum wire_status_code engine_watch_open(struct engine *engine, uint64_t now_ns,
+                                        const struct engine_watch_options *options, uint64_t *id) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return watch_open(&engine->watches, options, id);
 }

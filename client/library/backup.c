@@ -9,8 +9,8 @@
 #define ATTEMPTS_MAX 8u
 #define ROUND_NS     SECOND_NS
 
-static uint16_t start_piece(void *context, const struct engine_call *call, engine_done_fn done,
-                            void *piece) {
+static enum wire_status_code start_piece(void *context, const struct engine_call *call,
+                                         engine_done_fn done, void *piece) {
     const conclave_t *handle = context;
     return engine_start(handle->engine, handle_now_ns(), call, done, piece);
 }
@@ -34,8 +34,8 @@ static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup,
 }
 
 // The sink gets the stream from the offset `base` on.
-static uint16_t copy_blocks(conclave_t *handle, struct conclave_backup_sink *backup,
-                            struct backup_download *download, uint64_t base) {
+static enum wire_status_code copy_blocks(conclave_t *handle, struct conclave_backup_sink *backup,
+                                         struct backup_download *download, uint64_t base) {
     while (backup_download_next_block(download)) {
         while (!backup_download_fill(download)) {
             handle_flush(handle);
@@ -67,8 +67,8 @@ static struct engine_result await_stream(conclave_t *handle, uint64_t revision) 
     }
 }
 
-static uint16_t copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
-                            struct backup_download *download, uint64_t revision) {
+static enum wire_status_code copy_stream(conclave_t *handle, struct conclave_backup_sink *backup,
+                                         struct backup_download *download, uint64_t revision) {
     struct engine_result result = await_stream(handle, revision);
     backup->bytes = result.total;
     backup->revision = result.index;
@@ -87,7 +87,7 @@ enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_
     // All attempts ask for the same revision. A newer one would need yet another snapshot, and two
     // backups would replace each other's.
     const struct engine_result read = read_revision(handle);
-    uint16_t status = read.index != 0 ? WIRE_COMPACTED : read.status;
+    enum wire_status_code status = read.index != 0 ? WIRE_COMPACTED : read.status;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == WIRE_COMPACTED; i++)
         status = copy_stream(handle, backup, download, read.index);
     free(download);
@@ -102,8 +102,8 @@ enum conclave_status conclave_backup_saved(conclave_t *handle, uint64_t taken_s)
 // ---------------------------------------------------------------- without a leader
 
 struct local_choice {
-    uint32_t open;   // requests
-    uint16_t status; // of `endpoint`. WIRE_OK: that is the newest node so far
+    uint32_t open;                // requests
+    enum wire_status_code status; // of `endpoint`. WIRE_OK: that is the newest node so far
     uint32_t endpoint;
     struct wire_local_head head;
 };
@@ -114,7 +114,7 @@ struct local_question {
 };
 
 // A node that has data and refuses says more than one without data, and that more than silence.
-static int weight_of(uint16_t status) {
+static int weight_of(enum wire_status_code status) {
     return status == WIRE_OK ? 3 : status == ENGINE_TIMEOUT ? 0 : status == WIRE_NOT_FOUND ? 1 : 2;
 }
 
@@ -144,7 +144,7 @@ static struct local_choice choose_newest_node(conclave_t *handle) {
         const struct engine_call call = {
             .op = WIRE_OP_LOCAL_BACKUP, .mode = WIRE_LOCAL_DESCRIBE, .endpoint = i};
         questions[i] = (struct local_question){&choice, i};
-        uint16_t status =
+        enum wire_status_code status =
             engine_start(handle->engine, handle_now_ns(), &call, on_description, &questions[i]);
         choice.open += status == WIRE_OK;
         if (status != WIRE_OK) choice.status = status;
@@ -155,11 +155,12 @@ static struct local_choice choose_newest_node(conclave_t *handle) {
 }
 
 // Waits for a snapshot, for as long as the node answers.
-static uint16_t await_head(conclave_t *handle, uint32_t endpoint, struct wire_local_head *head) {
+static enum wire_status_code await_head(conclave_t *handle, uint32_t endpoint,
+                                        struct wire_local_head *head) {
     struct engine_call call = {.op = WIRE_OP_LOCAL_BACKUP, .endpoint = endpoint};
     for (uint64_t until_ns = handle_now_ns() + BACKUP_WAIT_NS;;) {
         call.mode = WIRE_LOCAL_BEGIN;
-        uint16_t status = blocking_request(handle, &call, head, sizeof *head).status;
+        enum wire_status_code status = blocking_request(handle, &call, head, sizeof *head).status;
         if (status != ENGINE_TIMEOUT || handle_now_ns() >= until_ns) return status;
         call.mode = WIRE_LOCAL_DESCRIBE;
         status = blocking_request(handle, &call, head, sizeof *head).status;
@@ -167,10 +168,10 @@ static uint16_t await_head(conclave_t *handle, uint32_t endpoint, struct wire_lo
     }
 }
 
-static uint16_t copy_local(conclave_t *handle, struct conclave_backup_sink *backup,
-                           struct backup_download *download, uint32_t endpoint) {
+static enum wire_status_code copy_local(conclave_t *handle, struct conclave_backup_sink *backup,
+                                        struct backup_download *download, uint32_t endpoint) {
     struct wire_local_head head = {0};
-    uint16_t status = await_head(handle, endpoint, &head);
+    enum wire_status_code status = await_head(handle, endpoint, &head);
     if (status != WIRE_OK) return status;
     backup->bytes = sizeof head + head.snapshot.bytes + head.log.bytes;
     backup->revision = 0;
@@ -199,7 +200,7 @@ enum conclave_status conclave_backup_without_leader(conclave_t *handle,
     const struct local_choice choice = choose_newest_node(handle);
     // A node that has denied it is asked again, so that conclave_problem() explains its answer.
     bool asks = choice.status == WIRE_OK || choice.status == WIRE_DENIED;
-    uint16_t status = asks ? WIRE_COMPACTED : choice.status;
+    enum wire_status_code status = asks ? WIRE_COMPACTED : choice.status;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == WIRE_COMPACTED; i++)
         status = copy_local(handle, backup, download, choice.endpoint);
     free(download);

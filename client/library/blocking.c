@@ -130,7 +130,7 @@ struct engine_result blocking_request(conclave_t *handle, const struct engine_ca
                                       void *value, size_t room) {
     struct raw_waiter raw = {.waiter = {.room = value, .room_bytes = room}};
     enum conclave_status status = WAIT_FOR(&raw.waiter, start_raw_request, handle, call);
-    raw.result.status = (uint16_t)status;
+    raw.result.status = (enum wire_status_code)status;
     return raw.result;
 }
 

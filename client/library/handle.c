@@ -29,7 +29,7 @@ static void tell_notice(void *context, enum engine_notice notice, uint64_t value
 }
 
 static void tell_taken(void *context, uint8_t space, const char *name, uint32_t name_length,
-                       uint64_t token, uint16_t reason) {
+                       uint64_t token, enum wire_status_code reason) {
     conclave_t *handle = context;
     char text[CONCLAVE_NAME_MAX + 1] = {0};
     memcpy(text, name, name_length);
@@ -40,7 +40,7 @@ static void tell_taken(void *context, uint8_t space, const char *name, uint32_t 
 }
 
 static void handle_tell_lost(void *context, conclave_lost_fn lost, void *lost_context,
-                             uint64_t lease, uint16_t reason) {
+                             uint64_t lease, enum wire_status_code reason) {
     conclave_t *handle = context;
     if (handle->closing) return;
     HANDLE_CALLBACK(handle);
@@ -48,7 +48,7 @@ static void handle_tell_lost(void *context, conclave_lost_fn lost, void *lost_co
 }
 
 static void tell_user(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
-                      uint16_t reason) {
+                      enum wire_status_code reason) {
     const struct conclave_grant grant = {context, hold, token};
     if (grant.handle->closing) return;
     HANDLE_CALLBACK(grant.handle);

@@ -175,7 +175,7 @@ static inline void handle_guard_release(const struct handle_guard *guard) {
 // ---- queue.c: the completion queue of conclave/queue.h
 // The queue's callbacks get only the program's context. So HANDLE_CALLBACK() leaves a queue_filler
 // in a thread-local variable, which tells the callbacks their queue.
-enum queue_gain { // what must be given up if a result with CONCLAVE_OK is withdrawn
+enum queue_gain : uint8_t { // what must be given up if a result with CONCLAVE_OK is withdrawn
     QUEUE_GAIN_NOTHING = 0,
     QUEUE_GAIN_HOLD,
     QUEUE_GAIN_LEASE,
@@ -186,7 +186,7 @@ enum queue_gain { // what must be given up if a result with CONCLAVE_OK is withd
 struct queue_filler {
     conclave_queue_t *queue;
     conclave_t *handle;
-    uint8_t gain; // enum queue_gain
+    enum queue_gain gain;
     bool has_added;
     struct queue_filler *outer; // a callback may drive another handle
 };
@@ -294,7 +294,7 @@ static inline void handle_free_call(struct handle_call *call) {
 // To be called with the status of the engine's start function. Frees the slot if the operation was
 // not started, and sends packets.
 enum conclave_status handle_started(conclave_t *handle, const struct handle_target *target,
-                                    uint16_t status);
+                                    enum wire_status_code status);
 // Does all these steps for engine_start(), and takes the guard.
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context);
@@ -395,7 +395,8 @@ void conclave_private_keep_code(void);
 // ---- results.c
 // Reports the result of an operation to the caller. context: its struct handle_call.
 void handle_tell(void *context, const struct engine_result *from);
-const char *handle_table_name(uint16_t status, uint16_t detail); // for conclave_result.table
+const char *handle_table_name(enum wire_status_code status,
+                              uint16_t detail); // for conclave_result.table
 // Adds the reason, runs the callback, and frees the call.
 void handle_report(struct handle_call *call, struct conclave_result *result);
 
@@ -441,6 +442,6 @@ void handle_tell_event(struct handle_watch *watch, struct conclave_event event);
 void handle_check_quorum(conclave_t *handle); // in a round, if quorum_check_ns has come
 bool handle_watch_is_paused(const struct handle_watch *watch);
 // Reports the end, and frees the watch's slot.
-void handle_end_watch(struct handle_watch *watch, uint16_t status, uint64_t revision);
+void handle_end_watch(struct handle_watch *watch, enum wire_status_code status, uint64_t revision);
 
 #endif

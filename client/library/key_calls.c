@@ -13,7 +13,7 @@ ENDS_WITH(conclave_keys_watch_options, reserved);
 // ---------------------------------------------------------------- tasks
 
 static void key_calls_tell(void *context, struct conclave_result *result, uint16_t detail) {
-    result->table = handle_table_name((uint16_t)result->status, detail);
+    result->table = handle_table_name((enum wire_status_code)result->status, detail);
     handle_report(context, result);
 }
 

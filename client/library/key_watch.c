@@ -63,7 +63,8 @@ static bool tell_whole(struct key_watch *watch, struct conclave_event event) {
     return is_open;
 }
 
-static void key_watch_end(struct key_watch *watch, uint16_t status, uint64_t revision) {
+static void key_watch_end(struct key_watch *watch, enum wire_status_code status,
+                          uint64_t revision) {
     free(take_buffer(watch));
     handle_end_watch(watch->slot, status, revision);
 }
@@ -122,7 +123,7 @@ static void key_watch_on_fetched(void *context, const struct engine_result *answ
 }
 
 static void start_fetch(struct key_watch *watch) {
-    uint16_t status =
+    enum wire_status_code status =
         engine_fetch(key_watch_engine_of(watch), handle_now_ns(), watch->last.bytes,
                      watch->last.length, watch->large, watch->buffer, key_watch_on_fetched, watch);
     watch->asking = status == WIRE_OK;
@@ -166,7 +167,7 @@ static void key_watch_on_event(void *context, const struct wire_happened *from) 
     }
 }
 
-static void key_watch_on_end(void *context, uint16_t status, uint64_t revision) {
+static void key_watch_on_end(void *context, enum wire_status_code status, uint64_t revision) {
     key_watch_end(context, status, revision);
 }
 
@@ -174,7 +175,7 @@ static bool is_paused(void *context) {
     return handle_watch_is_paused(((struct key_watch *)context)->slot);
 }
 
-static uint16_t start_watching(struct key_watch *watch) {
+static enum wire_status_code start_watching(struct key_watch *watch) {
     const struct engine_watch_options options = {
         .space = WIRE_SPACE_KEY,
         .prefix = watch->prefix,
@@ -195,7 +196,7 @@ static uint16_t start_watching(struct key_watch *watch) {
 
 static void key_watch_on_page(void *context, const struct engine_result *page);
 
-static uint16_t key_watch_ask_for_page(struct key_watch *watch, uint16_t op) {
+static enum wire_status_code key_watch_ask_for_page(struct key_watch *watch, uint16_t op) {
     const struct key_watch_name *name = &watch->name, *last = &watch->last;
     struct engine_call call = {.op = op, .name = name->bytes, .name_length = name->length};
     char bound[CONCLAVE_NAME_MAX];
@@ -213,7 +214,7 @@ static uint16_t key_watch_ask_for_page(struct key_watch *watch, uint16_t op) {
             call.name_length = last->length;
         }
     }
-    uint16_t status =
+    enum wire_status_code status =
         engine_start(key_watch_engine_of(watch), handle_now_ns(), &call, key_watch_on_page, watch);
     watch->asking = status == WIRE_OK;
     return status;
@@ -237,7 +238,7 @@ static void key_watch_take_page(struct key_watch *watch, const struct engine_res
 
 static void key_watch_on_page(void *context, const struct engine_result *page) {
     struct key_watch *watch = context;
-    uint16_t status = page->status;
+    enum wire_status_code status = page->status;
     if (!key_watch_take_answer(watch)) return;
     if (status == WIRE_OK) key_watch_take_page(watch, page);
     if (status == WIRE_TOO_LARGE || status == ENGINE_TIMEOUT)
@@ -247,12 +248,12 @@ static void key_watch_on_page(void *context, const struct engine_result *page) {
 
 // ---------------------------------------------------------------- opening and closing
 
-static uint16_t start_next(struct key_watch *watch) {
+static enum wire_status_code start_next(struct key_watch *watch) {
     return watch->listing ? key_watch_ask_for_page(watch, WIRE_OP_RANGE) : start_watching(watch);
 }
 
 static void proceed(struct key_watch *watch) {
-    uint16_t status = start_next(watch);
+    enum wire_status_code status = start_next(watch);
     if (status != WIRE_OK) key_watch_end(watch, status, 0);
 }
 
@@ -285,7 +286,7 @@ enum conclave_status conclave_keys_watch(conclave_t *handle,
                                 .reads_large = !(wanted->flags & CONCLAVE_READ_NO_LARGE),
                                 .revision = wanted->from};
     set_name(&watch->name, wanted->name, wanted->name_length);
-    uint16_t status = start_next(watch);
+    enum wire_status_code status = start_next(watch);
     if (status != WIRE_OK) return (enum conclave_status)status;
     slot->id = watch->id;
     if (id) *id = watch->id;

@@ -30,13 +30,14 @@ enum conclave_status conclave_member_list(conclave_t *handle, struct conclave_me
                                          .count = list.members.count};
     for (uint32_t i = 0; i < members->count; i++) {
         const struct wire_member *from = &list.members.list[i];
-        members->list[i] = (struct conclave_member){.id = from->id,
-                                                    .successor = from->successor,
-                                                    .votes = member_votes(from),
-                                                    .at_old_address = list.at_old_address >> i & 1,
-                                                    .goal = from->goal,
-                                                    .state = list.progress[i].state,
-                                                    .behind = list.progress[i].behind};
+        members->list[i] =
+            (struct conclave_member){.id = from->id,
+                                     .successor = from->successor,
+                                     .votes = member_votes(from),
+                                     .at_old_address = list.at_old_address >> i & 1,
+                                     .goal = (enum conclave_member_goal)from->goal,
+                                     .state = (enum conclave_member_state)list.progress[i].state,
+                                     .behind = list.progress[i].behind};
         if (from->port != 0)
             endpoint_text(endpoint_of_node(from->ip, from->port), members->list[i].address);
     }

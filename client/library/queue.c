@@ -22,7 +22,7 @@
 struct queued_result { // followed by the copies
     size_t bytes;      // with them
     const conclave_t *handle;
-    uint8_t gain; // enum queue_gain
+    enum queue_gain gain;
     bool withdrawn;
     struct conclave_completion completion;
 };

@@ -45,7 +45,7 @@ static char *copy_into_room(struct result_room *room, const void *bytes, uint32_
     return text;
 }
 
-const char *handle_table_name(uint16_t status, uint16_t detail) {
+const char *handle_table_name(enum wire_status_code status, uint16_t detail) {
     static const char *const names[] = {
         [WIRE_TABLE_SESSION] = "sessions",
         [WIRE_TABLE_LEASE] = "leases",

@@ -9,7 +9,8 @@ static struct engine_result ask_about(conclave_t *handle, const char *name, stru
                                       void *value, size_t room) {
     size_t length = name ? strnlen(name, CONCLAVE_IDENTITY_MAX + 1) : 0;
     if (length == 0 || length > CONCLAVE_IDENTITY_MAX)
-        return (struct engine_result){.status = (uint16_t)blocking_refuse(CONCLAVE_BAD_REQUEST)};
+        return (struct engine_result){
+            .status = (enum wire_status_code)blocking_refuse(CONCLAVE_BAD_REQUEST)};
     call.name = name;
     call.name_length = (uint8_t)length;
     return blocking_request(handle, &call, value, room);

@@ -32,7 +32,7 @@ bool handle_take_call(conclave_t *handle, conclave_done_fn done, void *context,
 }
 
 enum conclave_status handle_started(conclave_t *handle, const struct handle_target *target,
-                                    uint16_t status) {
+                                    enum wire_status_code status) {
     if (status != WIRE_OK && target->call) handle_free_call(target->call);
     bool later = handle->calling_back || handle->batching || engine_postpone_send(handle->engine);
     if (!later)

@@ -41,7 +41,9 @@ static_assert(WIRE_STATUS_COUNT == 26, "a new wire status needs its twin in conc
 static_assert((int)CONCLAVE_TIMEOUT == (int)ENGINE_TIMEOUT, "TIMEOUT");
 static_assert((int)CONCLAVE_CLOSED == (int)ENGINE_CLOSED, "CLOSED");
 static_assert((int)CONCLAVE_LIMIT == (int)ENGINE_LIMIT, "LIMIT");
-static_assert((int)CONCLAVE_TIMEOUT > WIRE_STATUS_COUNT, "the library's own numbers stay apart");
+static_assert((int)CONCLAVE_SYSTEM == (int)ENGINE_SYSTEM, "SYSTEM");
+static_assert((int)CONCLAVE_TIMEOUT > (int)WIRE_STATUS_COUNT,
+              "the library's own numbers stay apart");
 static_assert((int)CONCLAVE_NOTICE_SESSION_OPENED == (int)ENGINE_NOTICE_SESSION_OPENED, "notice");
 static_assert((int)CONCLAVE_NOTICE_SESSION_LOST == (int)ENGINE_NOTICE_SESSION_LOST, "notice");
 static_assert((int)CONCLAVE_NOTICE_LEADER == (int)ENGINE_NOTICE_LEADER, "notice");

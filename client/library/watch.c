@@ -66,10 +66,10 @@ bool handle_watch_is_paused(const struct handle_watch *watch) {
     return watch->held_back || (watch->queued && queue_is_full(watch->handle->queue));
 }
 
-void handle_end_watch(struct handle_watch *slot, uint16_t status, uint64_t revision) {
+void handle_end_watch(struct handle_watch *slot, enum wire_status_code status, uint64_t revision) {
     struct handle_watch watch = *slot;
     slot->id = 0;
-    if (watch.handle->closing) status = CONCLAVE_CLOSED;
+    if (watch.handle->closing) status = ENGINE_CLOSED;
     handle_wake(watch.handle, watch.waiter);
     HANDLE_CALLBACK(watch.handle);
     if (watch.on_end) watch.on_end(watch.context, (enum conclave_status)status, revision);
@@ -98,7 +98,7 @@ static void handle_watch_on_event(void *context, const struct wire_happened *fro
     handle_end_watch(watch, WIRE_TOO_LARGE, from->revision);
 }
 
-static void handle_watch_on_end(void *context, uint16_t status, uint64_t revision) {
+static void handle_watch_on_end(void *context, enum wire_status_code status, uint64_t revision) {
     handle_end_watch(context, status, revision);
 }
 
@@ -134,7 +134,8 @@ enum conclave_status conclave_watch_open(conclave_t *handle, const struct concla
         .context = slot,
     };
     uint64_t opened = 0;
-    uint16_t status = engine_watch_open(handle->engine, handle_now_ns(), &look, &opened);
+    enum wire_status_code status =
+        engine_watch_open(handle->engine, handle_now_ns(), &look, &opened);
     if (status != WIRE_OK) return (enum conclave_status)status;
     *slot = (struct handle_watch){.handle = handle,
                                   .waiter = handle->starts_blocking ? pthread_self() : 0,

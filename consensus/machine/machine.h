@@ -88,7 +88,7 @@ struct machine_reply {
     uint64_t number;  // of the entry whose state it describes: for a retry, of the first execution
     uint64_t foreign; // a lease of another identity that the entry has used or ended. 0: none
     uint16_t op;
-    uint16_t status; // enum wire_status_code
+    enum wire_status_code status;
     uint16_t detail; // enum wire_table with WIRE_FULL
     bool duplicate;  // a retry: the reply comes from the session's cache, and nothing was executed
     bool by_token;   // RELEASE: it came from another session than the grant, and named no lease
@@ -106,8 +106,8 @@ struct machine_notice {
     uint64_t session;
     uint64_t claim;
     uint64_t lease;
-    uint64_t token;  // of the grant; 0: none
-    uint16_t status; // as in struct wire_event
+    uint64_t token;               // of the grant; 0: none
+    enum wire_status_code status; // as in struct wire_event
     uint32_t claim_slot;
     uint32_t lease_slot; // see machine_lease_slot()
     bool listens;        // the claim has WIRE_ACQUIRE_LISTEN

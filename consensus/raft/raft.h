@@ -107,9 +107,9 @@ struct raft_log_size { // powers of two
 
 // The fields are those of the messages in conclave_wire.h.
 struct raft_message {
-    uint16_t peer;  // node id: the receiver in effects, the sender in events
-    uint16_t type;  // enum wire_type, WIRE_VOTE .. WIRE_SNAPSHOT_REPLY
-    uint32_t flags; // WIRE_VOTE_*, WIRE_APPEND_*
+    uint16_t peer;       // node id: the receiver in effects, the sender in events
+    enum wire_type type; // WIRE_VOTE .. WIRE_SNAPSHOT_REPLY
+    uint32_t flags;      // WIRE_VOTE_*, WIRE_APPEND_*
     uint64_t term;
     union {
         struct {

@@ -11,7 +11,10 @@
 #define CAPTURE_FRAME_MAX   1576u // longer frames are cut. A port drops them anyway
 #define CAPTURE_RING_FRAMES 4096u // 8 ms at 500,000 frames a second
 
-enum capture_direction { CAPTURE_RECEIVED = 1, CAPTURE_SENT }; // the same numbers as in pcapng
+enum capture_direction : uint8_t {
+    CAPTURE_RECEIVED = 1,
+    CAPTURE_SENT
+}; // the same numbers as in pcapng
 
 struct captured_frame {
     uint64_t time_ns; // since 1970
@@ -21,7 +24,7 @@ struct captured_frame {
     uint32_t whole_length;
     uint16_t length; // of `bytes`
     uint8_t link;
-    uint8_t direction; // enum capture_direction
+    enum capture_direction direction;
     uint8_t bytes[CAPTURE_FRAME_MAX];
 };
 

@@ -68,7 +68,7 @@ static void read_after(struct task *task, const char *name, size_t length);
 
 static void on_principal(void *context, const struct engine_result *result) {
     struct task *task = context;
-    uint16_t status = result->status;
+    enum wire_status_code status = result->status;
     if (status == WIRE_OK &&
         !principal_read(&task->principal, (struct bytes){result->value, result->value_length}))
         status = WIRE_BAD_REQUEST;
@@ -95,7 +95,7 @@ static void read_after(struct task *task, const char *name, size_t length) {
                                      .mode = (uint8_t)task->principal.kind,
                                      .name = name,
                                      .name_length = (uint8_t)length};
-    uint16_t status = upstream_call(rpc_user(task->call), &call, on_principal, task);
+    enum wire_status_code status = upstream_call(rpc_user(task->call), &call, on_principal, task);
     if (status != WIRE_OK) task_end(task, etcd_error_of(status));
 }
 
@@ -161,7 +161,7 @@ static void change_next_group(struct task *task) {
         .name_length = (uint8_t)strlen(principal->name),
         .value = principal->value,
         .value_length = task->mode == principal->kind ? (uint16_t)principal->length : 0};
-    uint16_t status =
+    enum wire_status_code status =
         upstream != NULL ? upstream_call(upstream, &call, on_change, task) : ENGINE_LIMIT;
     if (status != WIRE_OK) task_end(task, etcd_error_of(status));
 }

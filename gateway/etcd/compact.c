@@ -25,7 +25,7 @@ static void make_plan(struct job *job) {
 }
 
 // The barrier makes the compaction visible to serializable reads too.
-static void finish(struct job *job, uint16_t status) {
+static void finish(struct job *job, enum wire_status_code status) {
     g_autofree struct compaction *compaction = (struct compaction *)job;
     // etcd's manual says to compact when there is no space, so this must not fail then.
     if (status == WIRE_FULL) {

@@ -48,7 +48,7 @@ static bool send_response(struct mirror_task *mirror_task, struct slice *slice) 
     return false;
 }
 
-static void start_part(void *context, uint16_t status) {
+static void start_part(void *context, enum wire_status_code status) {
     struct deletion *deletion = context;
     struct etcd *etcd = rpc_context(deletion->call);
     Etcd__DeleteRangeRequest *part = &deletion->part;

@@ -9,7 +9,7 @@ static const struct {
 #include "errors.def"
 };
 
-enum etcd_error etcd_error_of(uint16_t status) {
+enum etcd_error etcd_error_of(enum wire_status_code status) {
     switch (status) {
     case WIRE_OK:
         return ETCD_OK;

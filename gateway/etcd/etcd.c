@@ -147,7 +147,7 @@ struct synced_call {
     bool has_run; // so it succeeds in any case
 };
 
-static void continue_call(void *context, uint16_t status) {
+static void continue_call(void *context, enum wire_status_code status) {
     g_autofree struct synced_call *synced = context;
     if (status == WIRE_OK || synced->has_run)
         synced->then(synced->call, synced->request);

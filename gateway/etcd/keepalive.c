@@ -10,7 +10,7 @@ struct keepalive_stream {
     bool ended;
 };
 
-static void on_renewal(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void on_renewal(void *context, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     enum etcd_error error = etcd_error_of(status);
     struct keepalive_stream *stream = context;
     struct long_call *long_call = &stream->long_call;

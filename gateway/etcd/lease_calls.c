@@ -3,7 +3,7 @@
 
 #define TTL_S_MAX 9000000000
 
-static void reply_granted(void *call, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void reply_granted(void *call, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     enum etcd_error error = status == WIRE_CONFLICT ? ETCD_LEASE_EXISTS : etcd_error_of(status);
     Etcd__ResponseHeader header = etcd_current_header(rpc_context(call));
     Etcd__LeaseResponse response = ETCD__LEASE_RESPONSE__INIT;
@@ -23,7 +23,7 @@ void lease_grant_call(struct rpc_call *call, const ProtobufCMessage *message) {
 }
 
 // The barrier brings the revision in which the lease's keys were deleted.
-static void on_revoked(void *call, uint16_t status, int64_t id,
+static void on_revoked(void *call, enum wire_status_code status, int64_t id,
                        const struct engine_result *result) {
     if (status == WIRE_OK)
         etcd_reply_after_sync(call);
@@ -55,7 +55,7 @@ static bool list_keys(struct rpc_call *call, struct view *view,
     return true;
 }
 
-static void reply_with_ttl(struct rpc_call *call, uint16_t status, int64_t id,
+static void reply_with_ttl(struct rpc_call *call, enum wire_status_code status, int64_t id,
                            const struct engine_result *result, bool with_keys) {
     enum etcd_error error = etcd_error_of(status);
     const struct etcd *etcd = rpc_context(call);
@@ -75,11 +75,12 @@ static void reply_with_ttl(struct rpc_call *call, uint16_t status, int64_t id,
     view_clear(&view);
 }
 
-static void on_ttl(void *call, uint16_t status, int64_t id, const struct engine_result *result) {
+static void on_ttl(void *call, enum wire_status_code status, int64_t id,
+                   const struct engine_result *result) {
     reply_with_ttl(call, status, id, result, false);
 }
 
-static void on_ttl_and_keys(void *call, uint16_t status, int64_t id,
+static void on_ttl_and_keys(void *call, enum wire_status_code status, int64_t id,
                             const struct engine_result *result) {
     reply_with_ttl(call, status, id, result, true);
 }

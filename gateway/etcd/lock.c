@@ -178,7 +178,7 @@ static void write_key(struct claim_call *claim) {
     start_txn(claim, op, on_key);
 }
 
-static void on_lease(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void on_lease(void *context, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     struct claim_call *claim = context;
     claim->lease = id;
     if (status != WIRE_OK) long_call_end(&claim->long_call, etcd_error_of(status));

@@ -80,7 +80,7 @@ void long_call_sweep(struct etcd *etcd) {
 // ---------------------------------------------------------------- rights
 
 // While the cluster does not answer, the call stays open, and the next tick asks again.
-static void on_rights(void *context, uint16_t status) {
+static void on_rights(void *context, enum wire_status_code status) {
     struct long_call *long_call = context;
     long_call->awaits_rights = false;
     long_call->owes_resume = status != WIRE_OK;

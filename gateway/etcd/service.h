@@ -74,7 +74,7 @@ struct etcd {
 };
 
 // errors.c
-enum etcd_error etcd_error_of(uint16_t status); // of the cluster or the engine
+enum etcd_error etcd_error_of(enum wire_status_code status); // of the cluster or the engine
 const char *etcd_error_text(enum etcd_error error);
 enum rpc_code etcd_error_code(enum etcd_error error);
 

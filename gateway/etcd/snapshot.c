@@ -100,12 +100,12 @@ static int open_file(void *context) {
     return snapshot->file;
 }
 
-static void on_copy(void *context, uint16_t status, uint64_t bytes) {
+static void on_copy(void *context, enum wire_status_code status, uint64_t bytes) {
     struct snapshot *snapshot = context;
     struct long_call *long_call = &snapshot->long_call;
     bytes += -bytes % SECTOR_BYTES;
     if (!long_call_let_go(long_call)) return;
-    if (status == CONCLAVE_SYSTEM ||
+    if (status == ENGINE_SYSTEM ||
         (status == WIRE_OK && ftruncate(snapshot->file, (off_t)bytes) != 0)) {
         fail_with_errno(snapshot);
     } else if (status != WIRE_OK) {

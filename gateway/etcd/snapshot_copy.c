@@ -37,13 +37,13 @@ static uint64_t file_bytes(struct snapshot_copy *copy) {
     return bytes;
 }
 
-static void end(struct snapshot_copy *copy, uint16_t status) {
+static void end(struct snapshot_copy *copy, enum wire_status_code status) {
     copy->parameters->done(copy->parameters->context, status, file_bytes(copy));
     g_free(copy);
 }
 
 // True: the copy has ended, or has begun the group again.
-static bool has_failed(struct snapshot_copy *copy, uint16_t status) {
+static bool has_failed(struct snapshot_copy *copy, enum wire_status_code status) {
     if (copy->parameters->is_cancelled) status = WIRE_CANCELLED;
     if (status == WIRE_COMPACTED && copy->repeats++ < REPEATS_MAX) {
         metrics[COUNT_SNAPSHOT_REPEATS]++;
@@ -54,11 +54,11 @@ static bool has_failed(struct snapshot_copy *copy, uint16_t status) {
     return status != WIRE_OK;
 }
 
-static uint16_t write_at(const struct snapshot_copy *copy, uint64_t offset, const void *bytes,
-                         size_t length) {
+static enum wire_status_code write_at(const struct snapshot_copy *copy, uint64_t offset,
+                                      const void *bytes, size_t length) {
     errno = ENOSPC; // the reason for a short write
     return pwrite(copy->file, bytes, length, (off_t)offset) == (ssize_t)length ? WIRE_OK
-                                                                               : CONCLAVE_SYSTEM;
+                                                                               : ENGINE_SYSTEM;
 }
 
 static void end_group(struct snapshot_copy *copy) {
@@ -73,8 +73,8 @@ static void end_group(struct snapshot_copy *copy) {
 
 // ---------------------------------------------------------------- blocks
 
-static uint16_t start_piece(void *context, const struct engine_call *call, engine_done_fn done,
-                            void *piece) {
+static enum wire_status_code start_piece(void *context, const struct engine_call *call,
+                                         engine_done_fn done, void *piece) {
     const struct snapshot_copy *copy = context;
     return upstream_call(copy->upstream, call, done, piece);
 }
@@ -105,7 +105,7 @@ static void on_stream(void *context, const struct engine_result *result) {
     }
     if (has_failed(copy, result->status)) return;
     if (copy->file < 0 && (copy->file = copy->parameters->open(copy->parameters->context)) < 0) {
-        end(copy, CONCLAVE_SYSTEM);
+        end(copy, ENGINE_SYSTEM);
         return;
     }
     const struct engine_call call = {.op = WIRE_OP_BACKUP, .stream = result->stream};
@@ -125,8 +125,8 @@ static void on_barrier(void *context, const struct engine_result *result) {
 }
 
 static void ask_barrier(struct snapshot_copy *copy) {
-    uint16_t status = upstream_call(copy->upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
-                                    on_barrier, copy);
+    enum wire_status_code status = upstream_call(
+        copy->upstream, &(struct engine_call){.op = WIRE_OP_BARRIER}, on_barrier, copy);
     if (status != WIRE_OK) end(copy, status);
 }
 
@@ -143,7 +143,7 @@ static void begin_group(struct snapshot_copy *copy) {
     if (copy->upstream != NULL)
         begin_attempt(copy);
     else
-        end(copy, CONCLAVE_SYSTEM);
+        end(copy, ENGINE_SYSTEM);
 }
 
 void snapshot_copy(struct snapshot_parameters *parameters) {

@@ -12,7 +12,7 @@ struct snapshot_parameters { // the caller's memory, until `done`
     // Called once, when the cluster has agreed. Returns an empty file, which stays the caller's, or -1.
     int (*open)(void *context);
     // May be called at once. The status is that of the engine, or CONCLAVE_SYSTEM with errno.
-    void (*done)(void *context, uint16_t status, uint64_t bytes);
+    void (*done)(void *context, enum wire_status_code status, uint64_t bytes);
     void *context;
     bool is_cancelled; // the caller sets this to get WIRE_CANCELLED soon
 };

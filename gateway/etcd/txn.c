@@ -211,7 +211,7 @@ static void outline(struct txn_job *run, const Etcd__RequestOp *op, struct respo
 }
 
 // After a commit, any other error would say that nothing has happened.
-static enum etcd_error find_error(const struct txn_job *run, uint16_t status) {
+static enum etcd_error find_error(const struct txn_job *run, enum wire_status_code status) {
     const struct job *job = &run->job;
     if (!job->committed) return status != WIRE_OK ? etcd_error_of(status) : run->planner.error;
     return status == WIRE_OK && (!job->wants_view || check_permissions(job->upstream, &run->op))
@@ -230,9 +230,9 @@ static bool run_response_hook(struct txn_job *run, struct slice *slice) {
 static bool respond(struct mirror_task *mirror_task, struct slice *slice) {
     struct txn_job *run = OBJECT_OF(mirror_task, txn_job, mirror_task);
     const struct job *job = &run->job;
-    uint16_t status = run->has_paused && job->wants_view
-                          ? mirror_check(run->etcd->mirror, job->generation)
-                          : WIRE_OK;
+    enum wire_status_code status = run->has_paused && job->wants_view
+                                       ? mirror_check(run->etcd->mirror, job->generation)
+                                       : WIRE_OK;
     if (status != WIRE_OK || is_abandoned(run)) {
         end_run(run, status != WIRE_OK ? find_error(run, status) : ETCD_CANCELED);
         return false;
@@ -248,7 +248,7 @@ static bool respond(struct mirror_task *mirror_task, struct slice *slice) {
     return true;
 }
 
-static void finish_job(struct job *job, uint16_t status) {
+static void finish_job(struct job *job, enum wire_status_code status) {
     struct txn_job *run = (struct txn_job *)job;
     enum etcd_error error = find_error(run, status);
     if (error != ETCD_OK) {

@@ -186,7 +186,7 @@ static void try_progress_now(struct watch_stream *stream) {
     stream->checked_watches += g_hash_table_size(stream->watches);
 }
 
-static void on_acknowledged(void *context, uint16_t status) {
+static void on_acknowledged(void *context, enum wire_status_code status) {
     struct watch_stream *stream = context;
     if (!long_call_let_go(&stream->long_call)) return;
     rpc_pause(stream->long_call.call, false);

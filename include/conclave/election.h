@@ -20,9 +20,9 @@ extern "C" {
 
 // Changes the leader's value. CONCLAVE_OK, _NOT_HOLDER (this token no longer leads), _LEASE_EXPIRED
 // (the lease is past its deadline, so the leadership is about to end), _FULL, _UNKNOWN, _TIMEOUT.
-enum conclave_status conclave_proclaim_start(conclave_t *handle, const char *name, uint64_t token,
-                                             const void *value, uint32_t value_length,
-                                             conclave_done_fn done, void *context);
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_proclaim_start(conclave_t *handle, const char *name, uint64_t token, const void *value,
+                        uint32_t value_length, conclave_done_fn done, void *context);
 // Ends a leadership by its token; the next candidate then leads. Statuses as for
 // conclave_lock_release_start().
 enum conclave_status conclave_resign_start(conclave_t *handle, const char *name, uint64_t token,
@@ -51,8 +51,9 @@ enum conclave_status conclave_election_queue_start(conclave_t *handle, const cha
 //
 // The rules for blocking calls in conclave.h apply.
 
-enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,
-                                       const void *value, uint32_t value_length);
+CONCLAVE_MUST_CHECK enum conclave_status conclave_proclaim(conclave_t *handle, const char *name,
+                                                           uint64_t token, const void *value,
+                                                           uint32_t value_length);
 enum conclave_status conclave_resign(conclave_t *handle, const char *name, uint64_t token);
 // *value_length: set it to the size of your buffer `value`. The call replaces it with the length of
 // the leader's value. A value that does not fit is cut off.

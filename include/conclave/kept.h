@@ -52,10 +52,11 @@ enum conclave_status conclave_grant_downgrade(const struct conclave_grant *grant
 // After other statuses you still hold the shared lock. An upgrade that is abandoned or interrupted
 // may still succeed: see conclave_grant_token(). You can upgrade again at once. You can release
 // the grant at any time, which cancels its upgrade.
-enum conclave_status conclave_grant_upgrade_start(const struct conclave_grant *grant,
-                                                  uint64_t wait_ms, conclave_done_fn done,
-                                                  void *context);
-enum conclave_status conclave_grant_upgrade(struct conclave_grant *grant, uint64_t wait_ms);
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_grant_upgrade_start(const struct conclave_grant *grant, uint64_t wait_ms,
+                             conclave_done_fn done, void *context);
+CONCLAVE_MUST_CHECK enum conclave_status conclave_grant_upgrade(struct conclave_grant *grant,
+                                                                uint64_t wait_ms);
 
 #ifdef __cplusplus
 }

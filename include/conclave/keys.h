@@ -1,13 +1,13 @@
 // Keys and transactions. A name has 1 to 255 bytes of any kind, and a value up to 1.5 MiB.
 //
-//     conclave_key_put(c, "mode", 4, "blue", 4, NULL, NULL);
+//     enum conclave_status status = conclave_key_put(c, "mode", 4, "blue", 4, NULL, NULL);
 //
 //     const struct conclave_entry *key;
 //     if (conclave_key_get(c, "mode", 4, 0, &key) == CONCLAVE_OK) {
 //         // Write only if nobody else has, and while we hold our lock. Delete it in an hour.
 //         struct conclave_write_options options = {
 //             .version = key->version, .grant = &grant, .ttl_ms = 3600000};
-//         conclave_key_put(c, "mode", 4, "green", 5, &options, NULL);
+//         status = conclave_key_put(c, "mode", 4, "green", 5, &options, NULL);
 //     }
 //     conclave_free(key);
 //
@@ -111,26 +111,24 @@ struct conclave_written { // with CONCLAVE_OK and _CONFLICT, as in the result
 //   CONCLAVE_CONFLICT     result.revision and .version are the key's present ones. They are 0 if it
 //                         is missing, and can be 0 if you may not read it.
 //   CONCLAVE_NOT_FOUND, _NO_LEASE, _LEASE_EXPIRED, _FULL, _BUSY
-enum conclave_status
+CONCLAVE_MUST_CHECK enum conclave_status
 conclave_key_put_start(conclave_t *handle, const void *name, size_t name_length, const void *value,
                        size_t value_length, const struct conclave_write_options *options,
                        conclave_done_fn done, void *context) CONCLAVE_SIZED(conclave_key_put_start);
-enum conclave_status conclave_key_put(conclave_t *handle, const void *name, size_t name_length,
-                                      const void *value, size_t value_length,
-                                      const struct conclave_write_options *options,
-                                      struct conclave_written *written)
-    CONCLAVE_SIZED(conclave_key_put);
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_key_put(conclave_t *handle, const void *name, size_t name_length, const void *value,
+                 size_t value_length, const struct conclave_write_options *options,
+                 struct conclave_written *written) CONCLAVE_SIZED(conclave_key_put);
 
 // Deletes a key. As put, but result.version is the key's last one, and a missing key is always
 // CONCLAVE_NOT_FOUND. A transaction can delete many keys at once.
-enum conclave_status conclave_key_delete_start(conclave_t *handle, const void *name,
-                                               size_t name_length,
-                                               const struct conclave_write_options *options,
-                                               conclave_done_fn done, void *context)
-    CONCLAVE_SIZED(conclave_key_delete_start);
-enum conclave_status conclave_key_delete(conclave_t *handle, const void *name, size_t name_length,
-                                         const struct conclave_write_options *options,
-                                         struct conclave_written *written)
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_key_delete_start(conclave_t *handle, const void *name, size_t name_length,
+                          const struct conclave_write_options *options, conclave_done_fn done,
+                          void *context) CONCLAVE_SIZED(conclave_key_delete_start);
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_key_delete(conclave_t *handle, const void *name, size_t name_length,
+                    const struct conclave_write_options *options, struct conclave_written *written)
     CONCLAVE_SIZED(conclave_key_delete);
 
 // ---------------------------------------------------------------- lists and watches
@@ -314,10 +312,13 @@ struct conclave_txn_result {
 // A transaction without get, add and else also runs if the cluster has no room for its results.
 // Versions and numbers of deleted keys can then be 0, also after a single put, and the delete of a
 // missing key can be CONCLAVE_OK.
-enum conclave_status conclave_transact_start(conclave_t *handle, const struct conclave_step *steps,
-                                             size_t count, conclave_done_fn done, void *context);
-enum conclave_status conclave_transact(conclave_t *handle, const struct conclave_step *steps,
-                                       size_t count, const struct conclave_result **result);
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_transact_start(conclave_t *handle, const struct conclave_step *steps, size_t count,
+                        conclave_done_fn done, void *context);
+CONCLAVE_MUST_CHECK enum conclave_status conclave_transact(conclave_t *handle,
+                                                           const struct conclave_step *steps,
+                                                           size_t count,
+                                                           const struct conclave_result **result);
 
 // These write the end of a range and return its length, which is 0 if the range has no end. From
 // `prefix` to its end are all names that begin with it. From `name` to its end is only that name.

@@ -124,7 +124,7 @@ struct wire_key_expiry { // followed by the name, no padding
 
 // A range goes from `name` up to, but not including, `value`. Either may be empty, which means no bound.
 // It covers only keys of the group that gets the request, and no internal ones.
-enum wire_step_kind {
+enum wire_step_kind : uint8_t {
     WIRE_GUARD_MODIFIED = 1,  // the key's last change has the revision `number`; 0: it is missing
     WIRE_GUARD_VERSION,       // the key has the version `number`; 0: it is missing
     WIRE_GUARD_RANGE,         // the range has `amount` keys, and none is newer than `number`
@@ -169,17 +169,17 @@ enum wire_step_kind {
 // uploads must be complete, whichever branch runs. A commit that answers OK frees those that no key
 // has got.
 struct wire_step { // followed by name, then value, then zero padding to 8
-    uint8_t kind;  // enum wire_step_kind
+    enum wire_step_kind kind;
     uint8_t flags;
     uint8_t name_length;
     uint8_t form; // PUT: the tag, and WIRE_FORM_LARGE. GUARD_VALUE: WIRE_FORM_LARGE
     uint16_t value_length;
     // (13) unless 0. As in wire_compare: MODIFIED, VERSION and VALUE take all four relations, and
     // the guards with a token also WIRE_NOT_EQUAL.
-    uint8_t relation; // enum wire_relation
+    enum wire_relation relation;
     // (13) unless 0. PUT: WIRE_PUT_CREATE refuses the commit with CONFLICT if the key exists, and
     // WIRE_PUT_REPLACE with NOT_FOUND if it is missing.
-    uint8_t mode; // enum wire_put
+    enum wire_put mode;
     uint64_t number;
     uint64_t amount;
 };
@@ -213,7 +213,7 @@ static inline uint8_t wire_step_space(const struct wire_step *step) {
 
 // ---------------------------------------------------------------- branches and results (13)
 
-enum wire_commit { // the `mode` of COMMIT
+enum wire_commit : uint8_t { // the `mode` of COMMIT
     // A guard that fails refuses the commit with CONFLICT. The answer has no value. This needs no
     // room for results, so it can delete keys even if the tables are completely full.
     WIRE_COMMIT_PLAIN = 0,

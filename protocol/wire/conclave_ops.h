@@ -52,7 +52,7 @@ static inline int wire_op_is_internal(uint16_t op) {
     return op >= 0x8001;
 }
 
-enum wire_space { // the same name in two spaces means two different things
+enum wire_space : uint8_t { // the same name in two spaces means two different things
     WIRE_SPACE_LOCK = 0,
     WIRE_SPACE_ELECTION = 1,
     WIRE_SPACE_KEY = 2,
@@ -64,7 +64,7 @@ enum wire_space { // the same name in two spaces means two different things
 #define WIRE_RANGE_DECISIONS 2u
 #define WIRE_WATCH_PREFIX    0x80u // in `mode` of WATCH: all names that begin with `name`
 
-enum wire_mode { // how a lock is held
+enum wire_mode : uint8_t { // how a lock is held
     WIRE_MODE_EXCLUSIVE = 0,
     WIRE_MODE_SHARED = 1,
     WIRE_MODE_PERMIT = 2, // one permit of a semaphore that has `count`
@@ -90,14 +90,14 @@ static inline uint32_t wire_recall_mark(uint64_t token) {
     return (uint32_t)(token * token * 0x9e3779b97f4a7c15ull >> 32) | 1;
 }
 
-enum wire_policy {            // selects the next leader; fixed while a client leads or waits
+enum wire_policy : uint8_t {  // selects the next leader; fixed while a client leads or waits
     WIRE_POLICY_FIFO = 0,     // the candidate that has waited longest
     WIRE_POLICY_PRIORITY = 1, // the highest priority; among equals, the longest wait
     WIRE_POLICY_PREEMPT = 2,  // like PRIORITY, and a higher priority replaces the leader at once
     WIRE_POLICIES
 };
 
-enum wire_put {
+enum wire_put : uint8_t {
     WIRE_PUT_ANY = 0,
     WIRE_PUT_CREATE = 1,     // only if the key does not exist, else CONFLICT
     WIRE_PUT_REPLACE = 2,    // only if the key exists, else NOT_FOUND
@@ -174,7 +174,7 @@ static_assert(WIRE_COMMAND_MAX + sizeof(struct wire_entry) <= WIRE_APPEND_ENTRY_
 // Status codes. The wire, the state machine and the client library use the same numbers, so never
 // change them. conclave.h repeats them as CONCLAVE_*; client/library/status.c checks that they are
 // equal.
-enum wire_status_code {
+enum wire_status_code : uint16_t {
     WIRE_OK = 0,
     WIRE_QUEUED = 1,     // not an error: the claim is waiting in the queue
     WIRE_NOT_LEADER = 2, // leader, leader_endpoint: 0 if unknown
@@ -202,7 +202,13 @@ enum wire_status_code {
     WIRE_PREEMPTED = 23,   // a candidate with higher priority leads now
     WIRE_FORCED = 24,      // an operator released it by force
     WIRE_OTHER_GROUP = 25, // a name belongs to another Raft group; nothing happened
-    WIRE_STATUS_COUNT
+    WIRE_STATUS_COUNT,
+    // No reply has these.
+    WIRE_WANTED = 63,    // only in events
+    ENGINE_TIMEOUT = 64, // the client's own results, as in conclave.h
+    ENGINE_CLOSED = 65,
+    ENGINE_LIMIT = 66,
+    ENGINE_SYSTEM = 67,
 };
 
 // The numbers of a reply. Each operation gives them names of its own, see operations.def.
@@ -245,7 +251,7 @@ struct wire_reply { // followed by `value_length` bytes, then zero padding to 8
     uint64_t session;
     uint64_t sequence;
     uint16_t op;
-    uint16_t status; // enum wire_status_code
+    enum wire_status_code status;
     uint16_t value_length;
     // WIRE_FULL: enum wire_table; MEMBER_CHANGE: enum wire_refusal; LEASE_KEEPALIVE: how many of the
     // lease's grants were released from another session than their own, modulo 2^16;
@@ -301,14 +307,13 @@ enum wire_table {
 //
 // If the node has no address for a claim, it uses the one from which the lease was last
 // granted or renewed with LEASE_KEEPALIVE.
-#define WIRE_WANTED 63u // only in events
 struct wire_event {
     struct wire_head head;
     uint64_t session;
     uint64_t claim;
     uint64_t lease;
     uint64_t token; // of the grant; 0: none
-    uint16_t status;
+    enum wire_status_code status;
     uint16_t reserved16;
     uint32_t id; // for WIRE_OP_ACKNOWLEDGE. 0 unless the client has subscribed
     uint64_t index;
@@ -356,7 +361,7 @@ static_assert(56u + WIRE_NAME_MAX + WIRE_NOTE_MAX + 7u <= WIRE_ANSWER_MAX, "each
 
 #define WIRE_WANTED_MAX 16u // names in one ACQUIRE_ALL: one entry may serve the queues of all
 struct wire_wanted { // a lock of ACQUIRE_ALL; followed by the name, no padding; each name once
-    uint8_t mode;    // enum wire_mode
+    enum wire_mode mode;
     uint8_t name_length;
     uint16_t count; // as in LOCK_ACQUIRE
 };
@@ -398,7 +403,7 @@ struct wire_txn {
 };
 static_assert(sizeof(struct wire_txn) == 8, "transaction is 8 bytes");
 
-enum wire_compare_what {
+enum wire_compare_what : uint8_t {
     WIRE_COMPARE_VERSION = 0,  // with `number`; a missing key has 0
     WIRE_COMPARE_REVISION = 1, // `modified` with `number`; a missing key has 0
     WIRE_COMPARE_VALUE = 2,    // bytes of the values; false if the key is missing
@@ -409,7 +414,7 @@ enum wire_compare_what {
     WIRE_COMPARE_EXCLUSIVE = 5,
     WIRE_COMPARES
 };
-enum wire_relation {
+enum wire_relation : uint8_t {
     WIRE_EQUAL = 0,
     WIRE_NOT_EQUAL = 1,
     WIRE_LESS = 2, // the current value is less than the given one; not for tokens
@@ -417,8 +422,8 @@ enum wire_relation {
     WIRE_RELATIONS
 };
 struct wire_compare { // followed by name, then value
-    uint8_t what;     // enum wire_compare_what
-    uint8_t relation; // enum wire_relation
+    enum wire_compare_what what;
+    enum wire_relation relation;
     uint8_t name_length;
     uint8_t reserved;
     uint16_t value_length;
@@ -440,7 +445,7 @@ struct wire_action { // followed by name, then value
 static_assert(sizeof(struct wire_action) == 24, "action is 24 bytes");
 
 struct wire_result { // result of one action; followed by the value of a GET, padded to 8
-    uint16_t status; // WIRE_OK, NOT_FOUND (GET, DELETE), TOO_LARGE (GET: it did not fit)
+    enum wire_status_code status; // WIRE_OK, NOT_FOUND (GET, DELETE), TOO_LARGE (a long GET)
     uint16_t value_length;
     uint32_t reserved;
     uint64_t revision;
@@ -448,7 +453,7 @@ struct wire_result { // result of one action; followed by the value of a GET, pa
 };
 static_assert(sizeof(struct wire_result) == 24, "result is 24 bytes");
 
-enum wire_what {           // what happened
+enum wire_what : uint8_t { // what happened
     WIRE_WHAT_GRANTED = 1, // a client acquired the lock, or was elected
     WIRE_WHAT_RELEASED,    // the holder released the lock, or the leader resigned
     WIRE_WHAT_ENDED,       // its lease expired or was revoked: a grant, or a key
@@ -467,8 +472,8 @@ struct wire_happened { // a watch's event; followed by name, then value, then pa
     uint64_t lease;
     uint64_t token;  // locks and elections: token of the grant; keys: version
     uint32_t number; // of the event in its revision, from 0
-    uint8_t what;    // enum wire_what
-    uint8_t space;   // enum wire_space
+    enum wire_what what;
+    enum wire_space space;
     uint8_t name_length;
     uint8_t form;          // see commit.h
     uint16_t value_length; // of a leader, key or decision
@@ -560,7 +565,7 @@ enum wire_refusal { // the `detail` of WIRE_MISMATCH
     WIRE_REFUSAL_CANNOT_LEAD, // the member is no working voter
 };
 
-enum wire_progress_state { // of a member, as its leader sees it
+enum wire_progress_state : uint32_t { // of a member, as its leader sees it
     WIRE_PROGRESS_WORKS = 0,
     WIRE_PROGRESS_LEADS,
     WIRE_PROGRESS_SILENT,
@@ -569,9 +574,9 @@ enum wire_progress_state { // of a member, as its leader sees it
 };
 struct wire_progress {
     uint32_t behind; // entries
-    uint32_t state;  // enum wire_progress_state
+    enum wire_progress_state state;
 };
-enum wire_obstacle { // why the leader does not hand over to a member with a better rank
+enum wire_obstacle : uint8_t { // why the leader does not hand over to a member with a better rank
     WIRE_OBSTACLE_NONE = 0,
     WIRE_OBSTACLE_ABSENT,   // the member is silent, starts, stops, or refills its disk
     WIRE_OBSTACLE_VOTE,     // the member is a learner, or leaves
@@ -584,8 +589,8 @@ enum wire_obstacle { // why the leader does not hand over to a member with a bet
 };
 struct wire_precedence { // a member's rank, and why it does not lead yet
     uint8_t rank;        // 0: none
-    uint8_t obstacle;    // enum wire_obstacle
-    uint16_t wait_s;     // with WIRE_OBSTACLE_TIME: the time that remains
+    enum wire_obstacle obstacle;
+    uint16_t wait_s; // with WIRE_OBSTACLE_TIME: the time that remains
 };
 struct wire_member_list { // the answer to MEMBER_CHANGE
     struct wire_members members;
@@ -740,7 +745,7 @@ struct wire_status {
     uint64_t cluster;
     uint16_t node;
     uint16_t leader; // 0 unknown
-    uint8_t role;    // enum wire_role
+    enum wire_role role;
     uint8_t flags;
     uint16_t nodes;
     uint64_t leader_endpoint; // wire_endpoint_encode, 0 unknown
@@ -762,7 +767,7 @@ struct wire_status {
 static_assert(sizeof(struct wire_status) == 112, "status is 112 bytes");
 
 // Why a node does not vote: what it waits for.
-enum wire_wait {
+enum wire_wait : uint16_t {
     WIRE_WAIT_NOTHING = 0,
     WIRE_WAIT_FIRST_START = 1, // all nodes: this may be a new cluster
     WIRE_WAIT_COPY = 2,        // a leader, or all nodes: its data directory is a copy
@@ -784,11 +789,11 @@ enum wire_wait {
 
 #define WIRE_HEALTH_NODES 9u
 struct wire_health { // follows wire_status in the answer to STATUS; not sent by the first release
-    uint64_t cluster_uid;             // 0: unknown
-    uint64_t disk;                    // id of this node's data directory
-    uint32_t level;                   // feature level of the cluster
-    uint16_t state;                   // enum wire_disk
-    uint16_t wait;                    // enum wire_wait
+    uint64_t cluster_uid; // 0: unknown
+    uint64_t disk;        // id of this node's data directory
+    uint32_t level;       // feature level of the cluster
+    enum wire_disk state;
+    enum wire_wait wait;
     uint16_t on[WIRE_HEALTH_NODES];   // ids of nodes that it waits for or disagrees with; 0: end
     uint16_t lost[WIRE_HEALTH_NODES]; // leader: ids of nodes that it brings up to date; 0: end
     uint32_t closed_ms;               // leader: no lock is granted for this time, after a restore

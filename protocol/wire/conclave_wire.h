@@ -61,7 +61,7 @@ static_assert(offsetof(struct wire_frame, cluster) == 8, "no padding");
 static_assert(offsetof(struct wire_frame, counter) == 24, "no padding");
 static_assert(offsetof(struct wire_frame, tag) == 32, "no padding");
 
-enum wire_type {
+enum wire_type : uint16_t {
     WIRE_VOTE = 1, // RequestVote; with WIRE_VOTE_PREVOTE: PreVote
     WIRE_VOTE_REPLY = 2,
     WIRE_APPEND = 3, // AppendEntries; without entries it is a heartbeat
@@ -93,7 +93,7 @@ enum wire_type {
 };
 
 struct wire_head {
-    uint16_t type;   // enum wire_type
+    enum wire_type type;
     uint16_t length; // bytes of the whole message, including this head; a multiple of 8
     uint32_t flags;  // depends on the type; undefined bits must be 0
 };
@@ -219,7 +219,7 @@ struct wire_snapshot_reply {
 };
 static_assert(sizeof(struct wire_snapshot_reply) == 40, "snapshot reply is 40 bytes");
 
-enum wire_role {
+enum wire_role : uint8_t {
     WIRE_ROLE_FOLLOWER = 0,
     WIRE_ROLE_PRECANDIDATE,
     WIRE_ROLE_CANDIDATE,
@@ -227,7 +227,7 @@ enum wire_role {
 };
 
 // The state of a node's disk. A node whose disk is not whole is *recovering*: it does not vote.
-enum wire_disk {
+enum wire_disk : uint16_t {
     WIRE_DISK_WHOLE = 1, // it has all that the node has voted for and acknowledged
     WIRE_DISK_BLANK = 2, // new or emptied: the node never voted or acknowledged anything with it
     WIRE_DISK_MOVED = 3, // the data directory is a copy, perhaps an old one
@@ -253,7 +253,7 @@ struct wire_hello {
     uint32_t members; // hash of the sender's voters, see hello_hash()
     uint8_t level;    // highest feature level that it supports
     uint8_t holds;    // 1: the sender keeps the cluster's level from rising
-    uint16_t state;   // enum wire_disk
+    enum wire_disk state;
 };
 static_assert(sizeof(struct wire_hello) == 80, "hello is 80 bytes");
 static_assert(offsetof(struct wire_hello, members) == 72, "no padding");
@@ -287,7 +287,7 @@ static_assert(sizeof(struct wire_repair) == 56,
 #define WIRE_VOTERS_MAX  9u
 #define WIRE_RANK_MAX    9u
 
-enum wire_goal { // what the operator wants a member to be
+enum wire_goal : uint8_t { // what the operator wants a member to be
     WIRE_GOAL_VOTER = 1,
     WIRE_GOAL_LEARNER = 2,
     WIRE_GOAL_GONE = 3,
@@ -305,7 +305,7 @@ struct wire_member {
         uint16_t successor; // with WIRE_GOAL_GONE: it stays until this member votes. 0: none
         uint16_t rank;      // otherwise, from level 14 on: 1 leads first. 0: none. Clients get 0
     };
-    uint8_t goal; // enum wire_goal
+    enum wire_goal goal;
     uint8_t flags;
 };
 static_assert(sizeof(struct wire_member) == 24, "member is 24 bytes");

@@ -73,7 +73,7 @@ static bool steps_belong_to(const struct wire_request *request, uint32_t group) 
 
 bool wire_request_is_of(const struct wire_request *request, uint32_t group) {
     const char *name = wire_request_name(request), *tag;
-    switch ((enum wire_names)wire_operation(request->op)->names) {
+    switch (wire_operation(request->op)->names) {
     case WIRE_CLUSTER:
     case WIRE_MEMBER_TABLE:
     case WIRE_OWN_LEASE:

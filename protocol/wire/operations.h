@@ -52,7 +52,7 @@ enum wire_tells { // what a field of a successful reply is
     TELL_NOTE,
 };
 
-enum wire_served_by {
+enum wire_served_by : uint8_t {
     WIRE_BY_LOG = 1,       // the leader proposes it, and all nodes apply it
     WIRE_BY_READ,          // the leader confirms that it leads, and asks the state machine
     WIRE_BY_MEMBERS,       // the leader's code that changes members
@@ -82,42 +82,42 @@ enum wire_retry {           // what the answer to a retry has apart from the sta
     WIRE_RETRY_DECISION,    // the value of the decision, which is read again
 };
 
-enum wire_reading {      // what the node must know about a read
-    WIRE_TIMED = 1,      // the read's status may depend on whether a lease has expired
-    WIRE_TIMELESS,       // the read's status never does
-    WIRE_PAGES_BY_COUNT, // timed, and it passes over `skip` claims, which takes time
-    WIRE_PAGES_BY_SLOT,  // timed, and its pages are numbered by the slots of one node's tables
+enum wire_reading : uint8_t { // what the node must know about a read
+    WIRE_TIMED = 1,           // the read's status may depend on whether a lease has expired
+    WIRE_TIMELESS,            // the read's status never does
+    WIRE_PAGES_BY_COUNT,      // timed, and it passes over `skip` claims, which takes time
+    WIRE_PAGES_BY_SLOT,       // timed, and its pages are numbered by the slots of one node's tables
 };
 
-enum wire_names {          // what a request refers to
-    WIRE_CLUSTER = 1,      // no name in a space, and no lease. Every group serves it
-    WIRE_MEMBER_TABLE,     // the same, but WIRE_CHANGE_NOTHING needs only `monitor`
-    WIRE_OWN_LEASE,        // a lease of the caller
-    WIRE_OWN_LEASES,       // leases of the caller, in the value
-    WIRE_INSPECTED_LEASE,  // a lease of the caller, or with `monitor` any lease
-    WIRE_ONE_NAME,         // the request's name; and a lease of the caller, if it has one
-    WIRE_NAME_OR_SEQUENCE, // the same, but with WIRE_PUT_SEQUENTIAL digits are appended
-    WIRE_WANTED_LOCKS,     // the locks in the value, which need `lock`; and a lease of the caller
-    WIRE_TXN_PARTS,        // the names and leases of a transaction's comparisons and actions
-    WIRE_UPLOADED,         // the key that a value is for, or the names of steps
-    WIRE_COMMIT_STEPS,     // the names and leases of steps. The commit checks their permissions
-    WIRE_KEY_PREFIX,       // the keys with a prefix that the caller may read
-    WIRE_CLAIM_PREFIX,     // the same for the space in `mode`
-    WIRE_WATCHED,          // a name or a prefix, as `mode` says, that the caller may read
+enum wire_names : uint8_t { // what a request refers to
+    WIRE_CLUSTER = 1,       // no name in a space, and no lease. Every group serves it
+    WIRE_MEMBER_TABLE,      // the same, but WIRE_CHANGE_NOTHING needs only `monitor`
+    WIRE_OWN_LEASE,         // a lease of the caller
+    WIRE_OWN_LEASES,        // leases of the caller, in the value
+    WIRE_INSPECTED_LEASE,   // a lease of the caller, or with `monitor` any lease
+    WIRE_ONE_NAME,          // the request's name; and a lease of the caller, if it has one
+    WIRE_NAME_OR_SEQUENCE,  // the same, but with WIRE_PUT_SEQUENTIAL digits are appended
+    WIRE_WANTED_LOCKS,      // the locks in the value, which need `lock`; and a lease of the caller
+    WIRE_TXN_PARTS,         // the names and leases of a transaction's comparisons and actions
+    WIRE_UPLOADED,          // the key that a value is for, or the names of steps
+    WIRE_COMMIT_STEPS,      // the names and leases of steps. The commit checks their permissions
+    WIRE_KEY_PREFIX,        // the keys with a prefix that the caller may read
+    WIRE_CLAIM_PREFIX,      // the same for the space in `mode`
+    WIRE_WATCHED,           // a name or a prefix, as `mode` says, that the caller may read
 };
 
-enum wire_urgency {
+enum wire_urgency : uint8_t {
     WIRE_ORDINARY = 1,
     WIRE_VITAL,   // the operation has room of its own when a node refuses other requests
     WIRE_RENEWAL, // vital, with a budget of its own, and it never waits for a slow snapshot
 };
 
-enum wire_audit {
+enum wire_audit : uint8_t {
     WIRE_UNAUDITED = 1, // only denials, and what the node's code or the reply asks for
     WIRE_AUDITED,       // each time that it is applied
 };
 
-enum wire_call {
+enum wire_call : uint8_t {
     WIRE_PLAIN_CALL = 1, // one request, which a program starts with engine_start()
     WIRE_ACQUIRING_CALL, // the call may wait, and results in a grant
     WIRE_ENGINE_CALL,    // the client's engine sends it as a step of its own work
@@ -128,19 +128,19 @@ enum wire_call {
 
 struct wire_operation { // the rules for one operation: a row of operations.def
     const char *name;
-    uint8_t must, may;     // enum wire_field: the fields that a request must and may have
-    uint8_t modes;         // the field `mode` is below this. 0: it is not used
-    uint8_t space;         // of a name that must be there: enum wire_space, or WIRE_IN_MODE
-    uint8_t unit;          // the value is a list of elements of this size. 0: any length
-    uint8_t feature;       // enum feature
-    uint8_t served_by;     // enum wire_served_by
+    uint8_t must, may; // enum wire_field: the fields that a request must and may have
+    uint8_t modes;     // the field `mode` is below this. 0: it is not used
+    uint8_t space;     // of a name that must be there: enum wire_space, or WIRE_IN_MODE
+    uint8_t unit;      // the value is a list of elements of this size. 0: any length
+    uint8_t feature;   // enum feature
+    enum wire_served_by served_by;
     uint8_t growth, retry; // enum wire_growth and enum wire_retry; 0 unless it runs in a session
-    uint8_t reading;       // enum wire_reading; 0 unless it is a query
-    uint8_t names;         // enum wire_names
-    uint8_t needs;         // enum wire_permission
-    uint8_t urgency;       // enum wire_urgency
-    uint8_t audit;         // enum wire_audit
-    uint8_t call;          // enum wire_call
+    enum wire_reading reading; // 0 unless it is a query
+    enum wire_names names;
+    uint8_t needs; // enum wire_permission
+    enum wire_urgency urgency;
+    enum wire_audit audit;
+    enum wire_call call;
     struct {
         uint8_t feature;
         uint8_t fields; // enum wire_field
@@ -235,8 +235,8 @@ static inline bool wire_padding_is_zero(const struct wire_request *request, uint
 // Checks a request in a buffer of `length` bytes, as it came from the network or the log. Only the
 // log has internal operations, and stamps (the sender's identity in head.flags). WIRE_OK,
 // WIRE_BAD_REQUEST or WIRE_TOO_LARGE.
-static inline uint16_t wire_request_check(const struct wire_request *request, uint32_t length,
-                                          bool internal) {
+static inline enum wire_status_code wire_request_check(const struct wire_request *request,
+                                                       uint32_t length, bool internal) {
     if (length < sizeof *request) return WIRE_BAD_REQUEST;
     if (length > WIRE_COMMAND_MAX || request->value_length > WIRE_VALUE_MAX) return WIRE_TOO_LARGE;
     const struct wire_head head = {.type = WIRE_REQUEST,

@@ -38,7 +38,7 @@ expect 8 verify --name disl -- "${proof/6469736b/6469736c}"
 expect 5 conclave proof get disk "$token"
 
 say "released programs have no lies"
-nm "$BIN/dataplane/conclaved" "$BIN/client/conclave" > "$CLUSTER_DIR/symbols"
+nm "$BIN/dataplane/conclaved" "$BIN/client/conclave" "$BIN/client/conclave-tools" > "$CLUSTER_DIR/symbols"
 nm "$BIN/tests/adversary/lying_conclaved" | grep -E ' (adversary_of|lie_names)$' > /dev/null || die "the adversary's symbols have other names"
 lacks -E ' (adversary_of|lie_names)$' "$CLUSTER_DIR/symbols" || die "they have"
 cluster_test_end

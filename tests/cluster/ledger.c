@@ -97,7 +97,7 @@ static bool on_lease(uint16_t op, const char *what) {
         wire_client_call(client, (struct wire_request){.op = op, .lease = lease}, "", NULL);
     if (reply.status == WIRE_OK) return true;
     fprintf(stderr, "ledger: %s of the lease failed: %s\n", what,
-            conclave_status_name(reply.status));
+            conclave_status_name((enum conclave_status)reply.status));
     errors++;
     return false;
 }
@@ -146,7 +146,7 @@ static bool open_lease(void) {
         client, (struct wire_request){.op = WIRE_OP_LEASE_GRANT, .amount = LEASE_MS}, "", NULL);
     if (reply.status != WIRE_OK) {
         fprintf(stderr, "ledger: cannot open a lease: %s; is a majority of the nodes running?\n",
-                conclave_status_name(reply.status));
+                conclave_status_name((enum conclave_status)reply.status));
         return false;
     }
     lease = reply.token;

@@ -3,6 +3,7 @@
 It understands only the plain C in which they are written. generate.py lets the compiler confirm every number."""
 from __future__ import annotations
 
+import itertools
 import os
 import re
 from dataclasses import dataclass, replace
@@ -71,7 +72,7 @@ class Headers:
             return int(expression.rstrip("ul"), 0)
         if expression in self.macros:
             return self.constant(self.macros[expression])
-        pattern = rf"^enum \w+ \{{([^}}]*?\b{re.escape(expression)}\b[^,}}]*)"
+        pattern = rf"^enum \w+ (?:: \w+ )?\{{([^}}]*?\b{re.escape(expression)}\b[^,}}]*)"
         values = find(pattern, without_comments(self.text), f"the constant {expression}")[1].split(",")
         given = [at for at, value in enumerate(values) if "=" in value]
         if not given:
@@ -80,9 +81,10 @@ class Headers:
 
     def enum(self, name: str) -> dict[str, str]:
         """The symbols of an enum with their labels, which are in lower case and lack the common prefix."""
-        body = find(rf"^enum {name} \{{(.*?)\}};", without_comments(self.text), f"enum {name}")[1]
+        body = find(rf"^enum {name} (?:: \w+ )?\{{(.*?)\}};", without_comments(self.text), f"enum {name}")[1]
         values = [value.strip() for value in body.split(",") if value.strip()]
-        symbols = [value.partition("=")[0].strip() for value in values if not COUNTER.fullmatch(value)]
+        counted = itertools.takewhile(lambda value: not COUNTER.fullmatch(value), values)
+        symbols = [value.partition("=")[0].strip() for value in counted]
         prefix = os.path.commonprefix(symbols).rfind("_") + 1
         return {symbol: symbol[prefix:].lower() for symbol in symbols}
 
@@ -97,6 +99,7 @@ class Headers:
         body = find(rf"^struct {name} \{{(.*?)^\}};", self.text, f"struct {name}")[1]
         body = re.sub(r"^ *(\w+);", lambda macro: self.macros[macro[1]] + ";", body, flags=re.M)
         body = without_comments(re.sub(r"; *// enum (\w+).*", r" @\1;", body))
+        body = re.sub(r"\benum (\w+) (\w+);", self.as_integer, body)
         members: list[Member] = []
         for union, plain in re.findall(r"\s*(?:union \{([^}]*)\}|([^;]+));", body):
             offset = sum(member.size for member in members)
@@ -106,6 +109,11 @@ class Headers:
                 choices = [self.declared(one, offset)[0] for one in union.split(";")[:-1]]
                 members.append(replace(choices[0], names=tuple(choice.names[0] for choice in choices)))
         return members
+
+    def as_integer(self, member: re.Match[str]) -> str:
+        """The declaration of a member whose type is an enum, with the enum's underlying type."""
+        kind = find(rf"^enum {member[1]} : (\w+)", self.text, f"the type of enum {member[1]}")[1]
+        return f"{kind} {member[2]} @{member[1]};"
 
     def declared(self, declaration: str, offset: int) -> list[Member]:
         what = f"the declaration '{declaration.strip()}'"

@@ -406,7 +406,7 @@ static struct wire_reply open_session(struct wire_client *c) {
 
 // The reply to a status tells the id of the cluster, and the number of its groups.
 static bool open_sessions(struct wire_client *c, char error[256]) {
-    uint16_t status =
+    enum wire_status_code status =
         wire_client_call(c, (struct wire_request){.op = WIRE_OP_STATUS}, "", NULL).status;
     uint32_t wanted = (c->options.slots + SESSION_SLOTS - 1) / SESSION_SLOTS;
     while (status == WIRE_OK && c->session_count < wanted) {

@@ -58,7 +58,7 @@ static_assert(sizeof(struct message_piece) == 512, "no padding");
 struct message_probe { // zeros follow. An answer has the same fields, and nothing follows
     struct message_head head;
     uint64_t sent_ns; // by the clock of the host that probes
-    uint16_t kind;    // enum probe_kind
+    enum probe_kind kind;
     uint16_t bytes;   // of the probe
     uint32_t is_last; // of its burst
 };

@@ -27,7 +27,7 @@ enum contact {    // whether another host takes part in this run, or why it does
     CONTACTS
 };
 
-enum probe_kind {
+enum probe_kind : uint16_t {
     PROBE_SHORT, // as long as the append of one lock
     PROBE_FULL,  // the longest frame that a node sends
     PROBE_BURST, // several full frames in one burst

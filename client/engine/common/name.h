@@ -10,7 +10,7 @@
 
 struct engine_name {
     uint32_t hash; // of the text
-    uint8_t space; // enum wire_space
+    enum wire_space space;
     uint8_t length;
     char text[WIRE_NAME_MAX];
 };

@@ -24,11 +24,6 @@
 #define ENGINE_WATCHES_MAX    4096u
 #define ENGINE_SPARE_CALLS    32u // see engine_call.spare
 
-// Status codes beside enum wire_status_code. conclave.h repeats the numbers.
-#define ENGINE_TIMEOUT 64u
-#define ENGINE_CLOSED  65u
-#define ENGINE_LIMIT   66u
-
 enum engine_notice { // `value` is the session's id, or the new leader's address
     ENGINE_NOTICE_SESSION_OPENED = 1,
     ENGINE_NOTICE_SESSION_LOST,
@@ -38,7 +33,7 @@ typedef void (*engine_notice_fn)(void *context, enum engine_notice notice, uint6
 // The cluster has taken a grant away although its lease is alive. reason: WIRE_FORCED or
 // WIRE_PREEMPTED. The name is not zero-terminated.
 typedef void (*engine_taken_fn)(void *context, uint8_t space, const char *name,
-                                uint32_t name_length, uint64_t token, uint16_t reason);
+                                uint32_t name_length, uint64_t token, enum wire_status_code reason);
 
 // The callbacks of a *hold*: one acquire until its release, with an id of its own. Programs know a
 // hold as a struct conclave_grant. In the engine, a *grant* is what the cluster gave, and several
@@ -85,11 +80,11 @@ struct engine_options {
     engine_taken_fn taken;
     // Calls the `lost` callback of a lease. NULL: the engine calls `lost` directly.
     void (*tell_lost)(void *context, conclave_lost_fn lost, void *lost_context, uint64_t lease,
-                      uint16_t reason);
+                      enum wire_status_code reason);
     // Reports that a hold is lost for this reason, or with WIRE_WANTED that it is wanted. Required
     // if the caller uses holds.
     void (*tell_user)(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
-                      uint16_t reason);
+                      enum wire_status_code reason);
     // May be NULL, and must start no operation. Reports the deadline of a lease that the engine has
     // opened, not adopted. Lease 0: the slot, which is below `leases`, is empty now.
     void (*note_lease)(void *context, uint32_t slot, uint64_t lease, uint64_t deadline_ns);
@@ -102,7 +97,7 @@ struct engine_options {
 
 struct engine_result {
     uint16_t op;
-    uint16_t status; // enum wire_status_code, or ENGINE_*
+    enum wire_status_code status;
     uint16_t value_length;
     uint16_t detail; // depends on `op` and `status`, for example which table is full
     uint8_t mode;    // of the request
@@ -251,7 +246,7 @@ struct engine_lease_options {
 
 // Name and value follow the event. All are valid during the callback.
 typedef void (*engine_event_fn)(void *context, const struct wire_happened *event);
-typedef void (*engine_watch_end_fn)(void *context, uint16_t status, uint64_t revision);
+typedef void (*engine_watch_end_fn)(void *context, enum wire_status_code status, uint64_t revision);
 struct engine_progress {
     uint64_t complete; // all events up to and including this revision have been reported
     uint64_t changed;  // last revision that changed a non-internal key; 0: the node is ahead

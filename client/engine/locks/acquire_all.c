@@ -55,8 +55,8 @@ static uint32_t count_locks(const void *list, uint32_t length) {
 
 // WIRE_BUSY: the caller already holds one of these locks under this lease, or waits for it. Those
 // that the engine only keeps go back first.
-static uint16_t clear_names(struct engine_locks *locks, const void *list, uint32_t length,
-                            uint64_t lease) {
+static enum wire_status_code clear_names(struct engine_locks *locks, const void *list,
+                                         uint32_t length, uint64_t lease) {
     struct wanted_lock lock;
     for (uint32_t at = 0; wanted_next(list, length, &at, &lock);) {
         struct engine_grant *grant = grant_find(locks, &lock.name, lease);
@@ -66,9 +66,10 @@ static uint16_t clear_names(struct engine_locks *locks, const void *list, uint32
     return WIRE_OK;
 }
 
-uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_t length,
-                           uint64_t lease, uint64_t wait_ms, const struct engine_user *user,
-                           engine_done_fn done, void *context) {
+enum wire_status_code acquire_all_start(struct engine_locks *locks, const void *list,
+                                        uint32_t length, uint64_t lease, uint64_t wait_ms,
+                                        const struct engine_user *user, engine_done_fn done,
+                                        void *context) {
     bool bounded = wait_ms != WIRE_WAIT_FOREVER;
     uint32_t count = length <= WIRE_VALUE_MAX ? count_locks(list, length) : 0;
     if (count == 0 || lease == 0 || (bounded && wait_ms > WIRE_WAIT_MS_MAX)) {
@@ -79,7 +80,7 @@ uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_
             .op = WIRE_OP_ACQUIRE_ALL, .status = WIRE_LEASE_EXPIRED, .lease = lease};
         return request_finish_later(locks->requests, &lost, done, context);
     }
-    uint16_t status = lease_status(locks, lease);
+    enum wire_status_code status = lease_status(locks, lease);
     if (status == WIRE_OK) status = clear_names(locks, list, length, lease);
     if (status != WIRE_OK) return status;
     struct engine_claim *claim = claim_new(locks, NULL, count, lease, user);

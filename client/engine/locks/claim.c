@@ -70,7 +70,8 @@ void claim_finish(struct engine_locks *locks, struct engine_claim *claim,
     if (done) done(context, &result);
 }
 
-void claim_fail(struct engine_locks *locks, struct engine_claim *claim, uint16_t status) {
+void claim_fail(struct engine_locks *locks, struct engine_claim *claim,
+                enum wire_status_code status) {
     struct engine_result result = {.status = status, .blocking = claim->blocking};
     if (status == WIRE_UNKNOWN) requests_count(locks->requests, ENGINE_COUNT_UNKNOWN);
     claim_finish(locks, claim, &result);
@@ -111,7 +112,7 @@ void claim_granted(struct engine_locks *locks, struct engine_claim *claim,
 
 // Can the cluster still have the claim, or get it, after this answer?
 static bool may_remain(const struct engine_claim *claim, const struct engine_result *answer) {
-    uint16_t status = answer->status;
+    enum wire_status_code status = answer->status;
     // It speaks of only one lock. That may have been granted and taken away, and the others not.
     bool is_partial = answer->op == WIRE_OP_CLAIM || (status == WIRE_FORCED && answer->token != 0);
     if (claim->lock_count != 0 && is_partial) return true;
@@ -380,10 +381,10 @@ static bool options_are_sound(const struct engine_acquire_options *options) {
 }
 
 // The caller already holds it under this lease. The cluster is not asked.
-OUT_OF_LINE static uint16_t acquire_again(struct engine_locks *locks,
-                                          const struct engine_acquire_options *options,
-                                          struct engine_grant *grant, engine_done_fn done,
-                                          void *context) {
+OUT_OF_LINE static enum wire_status_code acquire_again(struct engine_locks *locks,
+                                                       const struct engine_acquire_options *options,
+                                                       struct engine_grant *grant,
+                                                       engine_done_fn done, void *context) {
     // An exclusive lock may be acquired again as shared. No other change of mode is possible.
     bool fits = grant->mode == options->mode ||
                 (options->space == WIRE_SPACE_LOCK && grant->mode == WIRE_MODE_EXCLUSIVE &&
@@ -394,7 +395,7 @@ OUT_OF_LINE static uint16_t acquire_again(struct engine_locks *locks,
         .lease = options->lease,
         .token = grant->token,
     };
-    uint16_t status = request_finish_later(locks->requests, &result, done, context);
+    enum wire_status_code status = request_finish_later(locks->requests, &result, done, context);
     if (status != WIRE_OK || !fits) return status;
     grant->depth++;
     requests_count(locks->requests, ENGINE_COUNT_REENTRIES);
@@ -468,8 +469,9 @@ static struct engine_acquire_flags acquire_flags_of(const struct engine_acquire_
     return (struct engine_acquire_flags){listens ? WIRE_ACQUIRE_LISTEN : 0};
 }
 
-uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
-                     engine_done_fn done, void *context) {
+enum wire_status_code claim_start(struct engine_locks *locks,
+                                  const struct engine_acquire_options *options, engine_done_fn done,
+                                  void *context) {
     if (!options_are_sound(options)) return WIRE_BAD_REQUEST;
     bool kept = lease_remaining_ns(locks, locks->requests->now_ns, options->lease) > 0;
     if (!kept && lease_is_lost(locks, options->lease)) {
@@ -621,7 +623,7 @@ void claim_lease_closing(struct engine_locks *locks, uint64_t lease) {
     }
 }
 
-void claim_fail_lease(struct engine_locks *locks, uint64_t lease, uint16_t status) {
+void claim_fail_lease(struct engine_locks *locks, uint64_t lease, enum wire_status_code status) {
     const struct clist *bucket = lease_bucket(locks, lease);
     struct clist *failing = &locks->failing_claims; // the callbacks may change the bucket
     CLIST_EACH(engine_claim, claim, bucket, by_lease) {

@@ -5,8 +5,8 @@
 // at the cluster.
 #include "private.h"
 
-static uint16_t convert_down(struct engine_locks *locks, struct engine_grant *grant,
-                             engine_done_fn done, void *context) {
+static enum wire_status_code convert_down(struct engine_locks *locks, struct engine_grant *grant,
+                                          engine_done_fn done, void *context) {
     if (grant->granted_mode != WIRE_MODE_EXCLUSIVE) {
         struct engine_result result = {.op = WIRE_OP_CONVERT_DOWN, .token = grant->token};
         return request_finish_later(locks->requests, &result, done, context);
@@ -33,9 +33,10 @@ void convert_for_readers(struct engine_locks *locks, struct engine_grant *grant)
 
 // A caller cannot know when the cluster has cancelled the conversion that it abandoned. So its next
 // one waits for that, and shares the success if the cancellation comes too late.
-static uint16_t follow_abandoned(struct engine_locks *locks, struct engine_claim *claim,
-                                 const struct engine_convert_options *options, engine_done_fn done,
-                                 void *context) {
+static enum wire_status_code follow_abandoned(struct engine_locks *locks,
+                                              struct engine_claim *claim,
+                                              const struct engine_convert_options *options,
+                                              engine_done_fn done, void *context) {
     if (!claim->has_no_caller || claim->hold != options->hold) return WIRE_CONFLICT;
     claim_set_caller(locks, claim, options->wait_ms, done, context);
     claim->has_no_caller = false;
@@ -43,9 +44,9 @@ static uint16_t follow_abandoned(struct engine_locks *locks, struct engine_claim
     return WIRE_OK;
 }
 
-static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *grant,
-                           const struct engine_convert_options *options, engine_done_fn done,
-                           void *context) {
+static enum wire_status_code convert_up(struct engine_locks *locks, struct engine_grant *grant,
+                                        const struct engine_convert_options *options,
+                                        engine_done_fn done, void *context) {
     uint64_t wait_ms = options->wait_ms;
     if (wait_ms != WIRE_WAIT_FOREVER && wait_ms > WIRE_WAIT_MS_MAX) return WIRE_BAD_REQUEST;
     if (grant->upgrade) return follow_abandoned(locks, grant->upgrade, options, done, context);
@@ -62,18 +63,19 @@ static uint16_t convert_up(struct engine_locks *locks, struct engine_grant *gran
     return WIRE_OK;
 }
 
-static uint16_t find_by_hold(const struct engine_locks *locks, uint64_t id,
-                             struct engine_grant **found) {
+static enum wire_status_code find_by_hold(const struct engine_locks *locks, uint64_t id,
+                                          struct engine_grant **found) {
     if (!hold_is_held(locks, locks->requests->now_ns, id)) return WIRE_NOT_HOLDER;
     const struct engine_hold *hold = hold_find(locks, id);
     *found = hold->grant;
     return hold->next || hold->grant->name.space != WIRE_SPACE_LOCK ? WIRE_MISMATCH : WIRE_OK;
 }
 
-uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
-                       engine_done_fn done, void *context) {
+enum wire_status_code convert_start(struct engine_locks *locks,
+                                    const struct engine_convert_options *options,
+                                    engine_done_fn done, void *context) {
     struct engine_grant *grant = NULL;
-    uint16_t status = find_by_hold(locks, options->hold, &grant);
+    enum wire_status_code status = find_by_hold(locks, options->hold, &grant);
     if (status != WIRE_OK) return status;
     if (grant->mode == WIRE_MODE_PERMIT) return WIRE_MISMATCH;
     if (options->mode == WIRE_MODE_SHARED)
@@ -108,7 +110,7 @@ void convert_ended(struct engine_locks *locks, const struct engine_claim *claim,
 }
 
 // WIRE_FORCED is also what a poll makes of a wait that has ended before that of the new caller.
-static bool may_differ_next_time(uint16_t status) {
+static bool may_differ_next_time(enum wire_status_code status) {
     return status == WIRE_CANCELLED || status == WIRE_WAIT_TIMEOUT || status == WIRE_WOULD_BLOCK ||
            status == WIRE_CONFLICT || status == WIRE_FORCED || status == WIRE_FULL;
 }

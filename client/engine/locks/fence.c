@@ -34,7 +34,8 @@ enum engine_standing fence_begin(struct engine_locks *locks, const char *name, u
     return ENGINE_STANDING_RELEASED;
 }
 
-void fence_end(struct engine_locks *locks, struct grant_reference fence, uint16_t status) {
+void fence_end(struct engine_locks *locks, struct grant_reference fence,
+               enum wire_status_code status) {
     if (!grant_is_there(fence)) return;
     fence.grant->open_writes--;
     if (status == WIRE_UNKNOWN) fence_close(locks, fence.grant);

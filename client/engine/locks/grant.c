@@ -120,7 +120,8 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
 
 // ---------------------------------------------------------------- grants that are taken away
 
-static void report_taken(struct engine_locks *locks, struct engine_grant *grant, uint16_t reason) {
+static void report_taken(struct engine_locks *locks, struct engine_grant *grant,
+                         enum wire_status_code reason) {
     assert(grant->state == GRANT_OPEN || grant->state == GRANT_CLOSED);
     struct engine_grant copy = *grant;
     hold_lose_all(grant, reason);
@@ -134,7 +135,7 @@ static void report_taken(struct engine_locks *locks, struct engine_grant *grant,
 }
 
 bool grant_event(struct engine_locks *locks, const struct wire_event *event) {
-    uint16_t reason = event->status == WIRE_NOT_HOLDER ? WIRE_FORCED : event->status;
+    enum wire_status_code reason = event->status == WIRE_NOT_HOLDER ? WIRE_FORCED : event->status;
     // Another session has released or converted it. Only a check tells whether that was one of
     // ours.
     bool is_stale = reason == WIRE_STALE_TOKEN;
@@ -160,7 +161,7 @@ void grant_suspect_lease(struct engine_locks *locks, uint64_t lease) {
     }
 }
 
-uint16_t grant_taken_reason(const struct engine_name *name, uint8_t mode) {
+enum wire_status_code grant_taken_reason(const struct engine_name *name, uint8_t mode) {
     bool preempts = name->space == WIRE_SPACE_ELECTION && mode == WIRE_POLICY_PREEMPT;
     return preempts ? WIRE_PREEMPTED : WIRE_FORCED;
 }
@@ -212,7 +213,7 @@ void grant_tick(struct engine_locks *locks) {
     }
 }
 
-void grant_drop_lease(struct engine_locks *locks, uint64_t lease, uint16_t reason) {
+void grant_drop_lease(struct engine_locks *locks, uint64_t lease, enum wire_status_code reason) {
     CLIST_EACH(engine_grant, grant, grant_lease_bucket(locks, lease), by_lease) {
         if (grant->lease != lease) continue;
         hold_lose_all(grant, reason);
@@ -322,20 +323,22 @@ static bool outlives_release(const struct engine_locks *locks, const struct engi
     return !grant_has_only_holds(grant) && !lease_is_overdue(locks, grant->lease);
 }
 
-OUT_OF_LINE static uint16_t release_locally(struct engine_locks *locks, struct engine_grant *grant,
-                                            engine_done_fn done, void *context) {
+OUT_OF_LINE static enum wire_status_code release_locally(struct engine_locks *locks,
+                                                         struct engine_grant *grant,
+                                                         engine_done_fn done, void *context) {
     bool is_used = grant_users(grant) > 0;
     struct engine_result result = {.op = WIRE_OP_RELEASE,
                                    .status = is_used ? WIRE_OK : WIRE_NOT_HOLDER,
                                    .lease = grant->lease,
                                    .token = grant->token};
-    uint16_t status = request_finish_later(locks->requests, &result, done, context);
+    enum wire_status_code status = request_finish_later(locks->requests, &result, done, context);
     if (status == WIRE_OK && is_used) keep_end_hold(locks, grant);
     return status;
 }
 
-uint16_t grant_release(struct engine_locks *locks, const struct engine_release_options *options,
-                       engine_done_fn done, void *context) {
+enum wire_status_code grant_release(struct engine_locks *locks,
+                                    const struct engine_release_options *options,
+                                    engine_done_fn done, void *context) {
     if (options->name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
     const struct name_view name = released_name(options);
     struct engine_grant *grant = find_released(locks, options, name);
@@ -355,7 +358,7 @@ uint16_t grant_release(struct engine_locks *locks, const struct engine_release_o
         .lease = grant ? grant->lease : options->lease,
         .token = options->token,
     };
-    uint16_t status = request_start(locks->requests, &call, done, context);
+    enum wire_status_code status = request_start(locks->requests, &call, done, context);
     if (status != WIRE_OK || !grant) return status;
     if (grant->holds.first) hold_lose_all(grant, WIRE_FORCED);
     grant_drop(locks, grant);

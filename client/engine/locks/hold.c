@@ -75,13 +75,13 @@ static void tell_soon(struct engine_hold *hold) {
     requests_wake_at(requests, requests->now_ns);
 }
 
-static void lose(struct engine_hold *hold, uint16_t reason) {
+static void lose(struct engine_hold *hold, enum wire_status_code reason) {
     hold->state = HOLD_LOST;
     hold->status = reason;
     tell_soon(hold);
 }
 
-OUT_OF_LINE void hold_lose_all(struct engine_grant *grant, uint16_t reason) {
+OUT_OF_LINE void hold_lose_all(struct engine_grant *grant, enum wire_status_code reason) {
     EACH(engine_hold, part, &grant->holds, link) {
         struct engine_hold *hold = part->first;
         detach(part);
@@ -165,7 +165,7 @@ bool hold_describe(const struct engine_locks *locks, uint64_t id, uint32_t index
 // ---------------------------------------------------------------- releasing
 
 // The first failure counts.
-static void note_failure(const struct engine_hold *part, uint16_t status) {
+static void note_failure(const struct engine_hold *part, enum wire_status_code status) {
     struct engine_hold *hold = part->first;
     if (hold->status != WIRE_OK || status == WIRE_OK) return;
     hold->status = status;
@@ -211,7 +211,8 @@ static void release_one_lock(struct engine_hold *part, uint64_t id) {
     }
 }
 
-uint16_t hold_release(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context) {
+enum wire_status_code hold_release(struct engine_locks *locks, uint64_t id, engine_done_fn done,
+                                   void *context) {
     struct engine_requests *requests = locks->requests;
     struct engine_hold *hold = hold_find(locks, id);
     if (!hold || hold->state == HOLD_RESERVED) return WIRE_NOT_HOLDER;

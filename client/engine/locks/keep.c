@@ -80,8 +80,8 @@ void keep_give_back(struct engine_locks *locks, struct engine_grant *grant) {
     grant->state = GRANT_CLOSED;
 }
 
-uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
-                        uint64_t lease) {
+enum wire_status_code keep_no_longer(struct engine_locks *locks, const char *name,
+                                     uint32_t name_length, uint64_t lease) {
     struct engine_grant *grant =
         grant_find_view(locks, name_view(WIRE_SPACE_LOCK, name, name_length), lease);
     if (!grant) return WIRE_NOT_FOUND;

@@ -100,14 +100,14 @@ static void free_lease(struct engine_locks *locks, struct engine_lease *lease) {
 }
 
 static void drop_grants(struct engine_locks *locks, const struct engine_lease *lease,
-                        uint16_t reason) {
+                        enum wire_status_code reason) {
     if (lease->process_copied)
         grant_inherit_lease(locks, lease->id);
     else
         grant_drop_lease(locks, lease->id, reason);
 }
 
-static void tell_lost(const struct engine_lease *lease, uint16_t reason) {
+static void tell_lost(const struct engine_lease *lease, enum wire_status_code reason) {
     const struct engine_options *options = &lease->locks->requests->options;
     if (lease->lost && options->tell_lost)
         options->tell_lost(options->context, lease->lost, lease->lost_context, lease->id, reason);
@@ -115,7 +115,8 @@ static void tell_lost(const struct engine_lease *lease, uint16_t reason) {
         lease->lost(lease->lost_context, lease->id, (enum conclave_status)reason);
 }
 
-static void lose_lease(struct engine_locks *locks, struct engine_lease *lease, uint16_t reason) {
+static void lose_lease(struct engine_locks *locks, struct engine_lease *lease,
+                       enum wire_status_code reason) {
     assert(lease->state == LEASE_OPEN); // each loss is reported once
     struct engine_lease lost = *lease;
     free_lease(locks, lease);
@@ -145,7 +146,7 @@ void lease_tell_losses(struct engine_locks *locks, bool closes) {
     hold_tell_losses(locks);
 }
 
-bool lease_ended(struct engine_locks *locks, uint64_t id, uint16_t reason) {
+bool lease_ended(struct engine_locks *locks, uint64_t id, enum wire_status_code reason) {
     struct engine_lease *lease = lease_find_lease(locks, id);
     if (!lease || lease->state != LEASE_OPEN) return false;
     lose_lease(locks, lease, reason);
@@ -169,7 +170,7 @@ OUT_OF_LINE bool lease_is_copied(const struct engine_locks *locks, uint64_t id) 
     return slot != LEASE_LOST_MAX(locks) && locks->lost[slot].process_copied;
 }
 
-OUT_OF_LINE uint16_t lease_status(const struct engine_locks *locks, uint64_t id) {
+OUT_OF_LINE enum wire_status_code lease_status(const struct engine_locks *locks, uint64_t id) {
     if (lease_remaining_ns(locks, locks->requests->now_ns, id) > 0) return WIRE_OK;
     return lease_is_overdue(locks, id) || lease_is_lost(locks, id) ? WIRE_LEASE_EXPIRED
                                                                    : WIRE_BAD_REQUEST;
@@ -345,8 +346,9 @@ static bool lease_options_are_sound(const struct engine_locks *locks,
            !lease_find_lease(locks, options->lease) && !lease_is_lost(locks, options->lease);
 }
 
-uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_options *options,
-                    engine_done_fn done, void *context) {
+enum wire_status_code lease_keep(struct engine_locks *locks,
+                                 const struct engine_lease_options *options, engine_done_fn done,
+                                 void *context) {
     if (!lease_options_are_sound(locks, options)) return WIRE_BAD_REQUEST;
     struct engine_lease *lease = OBJECT_OF(locks->free_leases.last, engine_lease, free);
     bool grant = options->lease == 0;
@@ -400,8 +402,8 @@ bool lease_forget(struct engine_locks *locks, uint64_t id) {
 
 // A lock that was released is not closed for the lock-delay. So those that are only kept go back
 // first.
-static uint16_t revoke_lease(struct engine_locks *locks, uint64_t id, bool delays,
-                             engine_done_fn done, void *context) {
+static enum wire_status_code revoke_lease(struct engine_locks *locks, uint64_t id, bool delays,
+                                          engine_done_fn done, void *context) {
     struct engine_call call = {.op = WIRE_OP_LEASE_REVOKE, .urgent = true, .lease = id};
     struct engine_request *request = request_create(locks->requests, &call, true, done, context);
     if (!request) return ENGINE_LIMIT;
@@ -410,15 +412,16 @@ static uint16_t revoke_lease(struct engine_locks *locks, uint64_t id, bool delay
     return WIRE_OK;
 }
 
-uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context) {
+enum wire_status_code lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done,
+                                  void *context) {
     struct engine_lease *lease = lease_find_lease(locks, id);
     bool is_open = lease && lease->state == LEASE_OPEN;
     if (!is_open && !lease_is_lost(locks, id)) return WIRE_BAD_REQUEST;
     bool copied = lease_is_copied(locks, id);
     struct engine_result unsent = {.op = WIRE_OP_LEASE_REVOKE, .lease = id};
-    uint16_t status = copied
-                          ? request_finish_later(locks->requests, &unsent, done, context)
-                          : revoke_lease(locks, id, is_open && lease->delay_ms > 0, done, context);
+    enum wire_status_code status =
+        copied ? request_finish_later(locks->requests, &unsent, done, context)
+               : revoke_lease(locks, id, is_open && lease->delay_ms > 0, done, context);
     if (status != WIRE_OK) return status;
     claim_lease_closing(locks, id);
     if (!copied) {

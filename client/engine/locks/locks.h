@@ -49,26 +49,32 @@ void orphan_start_steps(struct engine_locks *locks);
 // In a child after fork(): leaves all open acquires to the parent, and tells the cluster nothing.
 void claim_abandon_all(struct engine_locks *locks);
 
-uint16_t lease_keep(struct engine_locks *locks, const struct engine_lease_options *options,
-                    engine_done_fn done, void *context);
+enum wire_status_code lease_keep(struct engine_locks *locks,
+                                 const struct engine_lease_options *options, engine_done_fn done,
+                                 void *context);
 void lease_give_up(struct engine_locks *locks, const void *context);
-uint16_t lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);
+enum wire_status_code lease_close(struct engine_locks *locks, uint64_t id, engine_done_fn done,
+                                  void *context);
 bool lease_forget(struct engine_locks *locks, uint64_t id);
 void lease_tell_losses(struct engine_locks *locks, bool closes);
 uint64_t lease_remaining_ns(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
 
-uint16_t claim_start(struct engine_locks *locks, const struct engine_acquire_options *options,
-                     engine_done_fn done, void *context);
-uint16_t acquire_all_start(struct engine_locks *locks, const void *list, uint32_t length,
-                           uint64_t lease, uint64_t wait_ms, const struct engine_user *user,
-                           engine_done_fn done, void *context);
+enum wire_status_code claim_start(struct engine_locks *locks,
+                                  const struct engine_acquire_options *options, engine_done_fn done,
+                                  void *context);
+enum wire_status_code acquire_all_start(struct engine_locks *locks, const void *list,
+                                        uint32_t length, uint64_t lease, uint64_t wait_ms,
+                                        const struct engine_user *user, engine_done_fn done,
+                                        void *context);
 bool claim_give_up(struct engine_locks *locks, const void *context);
 
-uint16_t grant_release(struct engine_locks *locks, const struct engine_release_options *options,
-                       engine_done_fn done, void *context);
+enum wire_status_code grant_release(struct engine_locks *locks,
+                                    const struct engine_release_options *options,
+                                    engine_done_fn done, void *context);
 uint32_t grant_count_of_lease(const struct engine_locks *locks, uint64_t lease);
-uint16_t convert_start(struct engine_locks *locks, const struct engine_convert_options *options,
-                       engine_done_fn done, void *context);
+enum wire_status_code convert_start(struct engine_locks *locks,
+                                    const struct engine_convert_options *options,
+                                    engine_done_fn done, void *context);
 uint64_t keep_reuse(struct engine_locks *locks, const struct engine_acquire_options *options,
                     uint64_t *hold);
 bool hold_is_held(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
@@ -77,18 +83,20 @@ uint64_t hold_token(const struct engine_locks *locks, uint64_t now_ns, uint64_t 
 // into the engine. False: the hold has no more locks, or was lost or released.
 bool hold_describe(const struct engine_locks *locks, uint64_t id, uint32_t index,
                    struct engine_release_options *grant);
-uint16_t hold_release(struct engine_locks *locks, uint64_t id, engine_done_fn done, void *context);
+enum wire_status_code hold_release(struct engine_locks *locks, uint64_t id, engine_done_fn done,
+                                   void *context);
 bool hold_release_kept(struct engine_locks *locks, uint64_t id, bool *goes_back);
 // Before a write that `token` fences. Returns how the caller holds the lock.
 enum engine_standing fence_begin(struct engine_locks *locks, const char *name, uint32_t length,
                                  uint64_t token, struct grant_reference *fence);
-void fence_end(struct engine_locks *locks, struct grant_reference fence, uint16_t status);
+void fence_end(struct engine_locks *locks, struct grant_reference fence,
+               enum wire_status_code status);
 static inline uint32_t holds_max(const struct engine_options *options) {
     return options->locks + options->operations;
 }
 void keep_nothing(struct engine_locks *locks); // gives back all locks that are only kept
 uint32_t keep_returns_left(const struct engine_locks *locks); // see engine_give_back_all()
-uint16_t keep_no_longer(struct engine_locks *locks, const char *name, uint32_t name_length,
-                        uint64_t lease);
+enum wire_status_code keep_no_longer(struct engine_locks *locks, const char *name,
+                                     uint32_t name_length, uint64_t lease);
 
 #endif

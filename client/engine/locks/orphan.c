@@ -194,7 +194,7 @@ static bool is_refused_for_now(const struct engine_result *answer) {
 static void on_step_done(void *context, const struct engine_result *answer) {
     struct engine_orphan *orphan = context;
     struct engine_locks *locks = orphan->locks;
-    uint16_t status = answer->status;
+    enum wire_status_code status = answer->status;
     orphan->request = NULL;
     if (status == WIRE_UNKNOWN && orphan->step == ORPHAN_TRY) { // it may be executed late, too
         fence(orphan, answer);

@@ -14,14 +14,14 @@ void lease_expire_all(struct engine_locks *locks); // after fork(): the next tic
 bool lease_is_lost(const struct engine_locks *locks, uint64_t lease);
 // The cluster says that the lease has ended. True: the engine was renewing the lease, and has now
 // ended all its claims.
-bool lease_ended(struct engine_locks *locks, uint64_t lease, uint16_t reason);
+bool lease_ended(struct engine_locks *locks, uint64_t lease, enum wire_status_code reason);
 // The cluster has taken a grant from this lease at this log index, so older grants are suspect.
 void lease_note_taken(struct engine_locks *locks, uint64_t lease, uint64_t index);
 void lease_check_grants_later(struct engine_locks *locks, uint64_t lease); // after its next renewal
 bool lease_grant_is_suspect(const struct engine_locks *locks, uint64_t lease, uint64_t token);
 // WIRE_OK: the engine renews the lease, and the lease is alive. Otherwise WIRE_LEASE_EXPIRED, or
 // WIRE_BAD_REQUEST.
-uint16_t lease_status(const struct engine_locks *locks, uint64_t lease);
+enum wire_status_code lease_status(const struct engine_locks *locks, uint64_t lease);
 bool lease_is_overdue(const struct engine_locks *locks, uint64_t lease); // the next tick loses it
 // Does the lease belong to another copy of this process, such as the parent after fork()?
 bool lease_is_copied(const struct engine_locks *locks, uint64_t lease);
@@ -55,7 +55,8 @@ void claim_queued(struct engine_locks *locks, struct engine_claim *claim,
 // The claim was refused, or the wait is over.
 void claim_refused(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *answer);
-void claim_fail(struct engine_locks *locks, struct engine_claim *claim, uint16_t status);
+void claim_fail(struct engine_locks *locks, struct engine_claim *claim,
+                enum wire_status_code status);
 // A new claim for one name, or for several locks if name is NULL. Returns NULL if the caller has
 // reached a limit.
 struct engine_claim *claim_new(struct engine_locks *locks, const struct name_view *name,
@@ -81,7 +82,7 @@ void claim_tick(struct engine_locks *locks, struct timer *timer);
 bool claim_event(struct engine_locks *locks, const struct wire_event *event);
 void claim_poll_held(struct engine_locks *locks); // starts polls that the rate limit has delayed
 void claim_leader_changed(struct engine_locks *locks);
-void claim_fail_lease(struct engine_locks *locks, uint64_t lease, uint16_t status);
+void claim_fail_lease(struct engine_locks *locks, uint64_t lease, enum wire_status_code status);
 bool claim_any_has_lease(struct engine_locks *locks, uint64_t lease);
 void claim_lease_closing(struct engine_locks *locks, uint64_t lease);
 void claim_close_all(struct engine_locks *locks);
@@ -119,10 +120,10 @@ struct engine_grant *grant_add(struct engine_locks *locks, const struct engine_c
 // False: the event is about no grant of this engine.
 bool grant_event(struct engine_locks *locks, const struct wire_event *event);
 // The likely reason why a grant under a live lease was taken, if the cluster no longer tells it.
-uint16_t grant_taken_reason(const struct engine_name *name, uint8_t mode);
+enum wire_status_code grant_taken_reason(const struct engine_name *name, uint8_t mode);
 void grant_suspect_lease(struct engine_locks *locks, uint64_t lease); // all its grants
 // Drops all grants of the lease, without callbacks. Their holds are lost for this reason.
-void grant_drop_lease(struct engine_locks *locks, uint64_t lease, uint16_t reason);
+void grant_drop_lease(struct engine_locks *locks, uint64_t lease, enum wire_status_code reason);
 // Like grant_drop_lease(), but remembers the grants for as long as their slots are not needed.
 void grant_inherit_lease(struct engine_locks *locks, uint64_t lease);
 void grant_tick(struct engine_locks *locks);
@@ -195,7 +196,7 @@ void hold_attach(struct engine_hold *hold, struct engine_grant *grant); // as th
 void hold_free(struct engine_hold *hold);
 // These two only mark the grant's holds, and hold_tell() runs the callbacks. A lost hold no longer
 // counts as a user of the grant.
-void hold_lose_all(struct engine_grant *grant, uint16_t reason);
+void hold_lose_all(struct engine_grant *grant, enum wire_status_code reason);
 void hold_want_all(struct engine_grant *grant);
 void hold_tell(struct engine_locks *locks);
 // For lease_tell_losses(). The holds keep their grants.

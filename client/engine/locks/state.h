@@ -15,7 +15,7 @@
 #define POLL_ROUND    32u
 #define POLL_ROUND_NS (250 * MS_NS)
 
-enum claim_state {
+enum claim_state : uint8_t {
     CLAIM_FREE = 0,
     CLAIM_LOCAL,     // waits behind other users of the name in this engine
     CLAIM_REQUESTED, // the acquire has no answer yet
@@ -33,7 +33,7 @@ struct engine_acquire_flags { // of a lock's holder. Zeros: none
 // A *claim* is a lock or leadership that the caller waits for. The claim becomes a grant, or ends.
 struct engine_claim {
     // A new claim begins with zeros up to `lease`.
-    uint8_t state;      // enum claim_state
+    enum claim_state state;
     uint8_t mode;       // enum wire_mode; in an election enum wire_policy
     bool lease_closing; // the claim's lease is being revoked, so a grant that still arrives is void
     bool cancelled;     // a conversion up that was given up. The cluster has not confirmed its end
@@ -79,18 +79,18 @@ struct engine_claim {
 // behind while the cluster is silent.
 #define ORPHANS_SPARE WIRE_SESSION_WINDOW
 
-enum orphan_step {  // orphan.c
-    ORPHAN_FENCE,   // waits until no delayed copy of the acquire can be executed
-    ORPHAN_QUEUE,   // looks for the claim among the waiters ...
-    ORPHAN_HOLDERS, // ... and among the holders
-    ORPHAN_TRY,     // acquires without waiting. From here on, a refusal means: no such claim
+enum orphan_step : uint8_t { // orphan.c
+    ORPHAN_FENCE,            // waits until no delayed copy of the acquire can be executed
+    ORPHAN_QUEUE,            // looks for the claim among the waiters ...
+    ORPHAN_HOLDERS,          // ... and among the holders
+    ORPHAN_TRY, // acquires without waiting. From here on, a refusal means: no such claim
     ORPHAN_CANCEL,
     ORPHAN_RELEASE,
 };
 
 struct engine_orphan { // a claim that the cluster may have, although its acquire has ended
-    uint8_t step;      // enum orphan_step
-    uint8_t mode;      // these four as in engine_claim
+    enum orphan_step step;
+    uint8_t mode; // these four as in engine_claim
     uint16_t permits;
     uint16_t wanted_length;
     void *wanted;
@@ -116,24 +116,24 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
 // When the engine suspects that grants were taken away, it asks the cluster for this many at once.
 #define GRANT_CHECKS_MAX 8u
 
-enum grant_state {
+enum grant_state : uint8_t {
     GRANT_FREE = 0,
     GRANT_OPEN,      // in use or kept, and may get more users
     GRANT_CLOSED,    // gets no more users, and goes back as soon as it is unused
     GRANT_INHERITED, // held by a copy of this process. Only in locks.inherited and kept.by_token
 };
 
-enum grant_told { // what the users of a grant know about others who want the lock
+enum grant_told : uint8_t { // what the users of a grant know about others who want the lock
     TOLD_NOTHING = 0,
     TOLD_LOCALLY, // an acquire of this engine waits
     TOLD_WANTED,  // the cluster has recalled the grant
 };
 
-struct engine_grant {             // a lock or leadership that the caller holds
-    uint32_t depth;               // how often the caller has acquired it; 0: it is only kept
-    uint32_t generation;          // rises whenever the slot is freed
-    uint8_t state;                // enum grant_state
-    uint8_t told;                 // enum grant_told
+struct engine_grant {    // a lock or leadership that the caller holds
+    uint32_t depth;      // how often the caller has acquired it; 0: it is only kept
+    uint32_t generation; // rises whenever the slot is freed
+    enum grant_state state;
+    enum grant_told told;
     uint8_t mode;                 // as in engine_claim
     uint8_t granted_mode;         // before a conversion down
     uint8_t used_mode;            // of its present users: readers can use a kept exclusive lock
@@ -163,7 +163,7 @@ struct engine_grant {             // a lock or leadership that the caller holds
     struct list_link recalled; // in engine_kept.recalled
 };
 
-enum hold_state {
+enum hold_state : uint8_t {
     HOLD_FREE = 0,
     HOLD_RESERVED, // for a claim
     HOLD_HELD,
@@ -178,11 +178,11 @@ struct engine_hold {
     struct list_link link;      // in grant.holds or locks.free_holds
     uint32_t generation;        // a part of its id
     // Only in the first struct of a hold.
-    uint8_t state;       // enum hold_state
-    bool told_wanted;    // on_wanted has been called, or is about to be
-    uint8_t releases;    // open requests
-    uint8_t failed_part; // the index of the lock whose release has failed
-    uint16_t status;     // of the loss or the release
+    enum hold_state state;
+    bool told_wanted;             // on_wanted has been called, or is about to be
+    uint8_t releases;             // open requests
+    uint8_t failed_part;          // the index of the lock whose release has failed
+    enum wire_status_code status; // of the loss or the release
     uint64_t token;
     struct list_link untold; // in locks.untold_holds
     struct engine_user user;
@@ -206,7 +206,11 @@ struct engine_kept {            // keep.c, wanted.c and local.c
 
 // ---------------------------------------------------------------- leases
 
-enum lease_state { LEASE_FREE = 0, LEASE_OPENING, LEASE_OPEN }; // open: the engine renews it
+enum lease_state : uint8_t {
+    LEASE_FREE = 0,
+    LEASE_OPENING,
+    LEASE_OPEN
+}; // open: the engine renews it
 // The engine remembers the ids of this many lost leases.
 #define LOST_PER_LEASE        8u
 #define LEASE_LOST_MAX(locks) (LOST_PER_LEASE * (locks)->requests->options.leases)
@@ -217,8 +221,8 @@ struct lost_lease {
 };
 
 struct engine_lease {
-    uint8_t state; // enum lease_state
-    uint64_t id;   // 0 until the lease is granted
+    enum lease_state state;
+    uint64_t id; // 0 until the lease is granted
     uint64_t ttl_ms;
     uint64_t margin_ms; // 0: default
     uint32_t delay_ms;

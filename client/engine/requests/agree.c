@@ -43,7 +43,7 @@ void ballot_copy(const struct ballot *ballot, uint32_t voter, struct agreed *agr
     memcpy(&agreed->value, &ballot->values[voter], agreed->reply.value_length);
 }
 
-uint32_t ballot_voters_with(const struct ballot *ballot, uint16_t status) {
+uint32_t ballot_voters_with(const struct ballot *ballot, enum wire_status_code status) {
     uint32_t voters = 0;
     EACH_VOTER_IN(ballot->voters, voter)
     voters |= (uint32_t)(ballot->replies[voter].status == status) << voter;

@@ -75,7 +75,8 @@ void agree_take_frame(struct engine_requests *requests, struct engine_request *r
 struct ballot ballot_of(const struct engine_requests *requests,
                         const struct engine_request *request);
 void ballot_copy(const struct ballot *ballot, uint32_t voter, struct agreed *agreed);
-uint32_t ballot_voters_with(const struct ballot *ballot, uint16_t status); // a bit for each
+uint32_t ballot_voters_with(const struct ballot *ballot,
+                            enum wire_status_code status); // a bit for each
 // Combines a quorum of answers to a watch, of which no f + 1 are equal. False: it needs more.
 bool agree_on_watch(const struct ballot *ballot, const struct wire_request *question,
                     struct agreed *agreed);

@@ -80,8 +80,8 @@ static void merge_feed(const struct ballot *ballot, uint32_t best, struct wire_f
     feed->changed = changed;
 }
 
-static void begin_answer(const struct wire_request *question, uint16_t status, uint64_t revision,
-                         struct wire_reply *reply) {
+static void begin_answer(const struct wire_request *question, enum wire_status_code status,
+                         uint64_t revision, struct wire_reply *reply) {
     *reply = (struct wire_reply){
         {WIRE_REPLY, sizeof *reply}, 0, question->sequence, question->op, status,
         .revision = revision};

@@ -129,7 +129,7 @@ void request_finish(struct engine_requests *requests, struct engine_request *req
 }
 
 void request_fail(struct engine_requests *requests, struct engine_request *request,
-                  uint16_t status) {
+                  enum wire_status_code status) {
     struct engine_result result;
     request_describe(request, &result);
     result.status = status;
@@ -285,9 +285,9 @@ struct engine_request *request_create(struct engine_requests *requests,
     return request;
 }
 
-OUT_OF_LINE uint16_t request_finish_later(struct engine_requests *requests,
-                                          const struct engine_result *result, engine_done_fn done,
-                                          void *context) {
+OUT_OF_LINE enum wire_status_code request_finish_later(struct engine_requests *requests,
+                                                       const struct engine_result *result,
+                                                       engine_done_fn done, void *context) {
     struct engine_call call = {.op = result->op, .endpoint = ROUTE_MAX};
     struct engine_request *request = new_request(requests, &call, true, done, context);
     if (!request) return ENGINE_LIMIT;
@@ -303,8 +303,9 @@ static bool call_is_possible(const struct engine_requests *requests,
            (!wire_op_is_local(call->op) || call->endpoint < requests->options.endpoint_count);
 }
 
-uint16_t request_start(struct engine_requests *requests, const struct engine_call *call,
-                       engine_done_fn done, void *context) {
+enum wire_status_code request_start(struct engine_requests *requests,
+                                    const struct engine_call *call, engine_done_fn done,
+                                    void *context) {
     if (!call_is_possible(requests, call)) return WIRE_BAD_REQUEST;
     if (call->spare && requests->spare_calls == ENGINE_SPARE_CALLS) {
         requests_count(requests, ENGINE_COUNT_LIMIT);

@@ -121,13 +121,14 @@ static inline void request_follow(struct engine_request *request, struct engine_
 void request_set_deadline(struct engine_requests *requests, struct engine_request *request,
                           uint64_t time_ns);
 // For a result that is already known: the next tick reports it.
-uint16_t request_finish_later(struct engine_requests *requests, const struct engine_result *result,
-                              engine_done_fn done, void *context);
+enum wire_status_code request_finish_later(struct engine_requests *requests,
+                                           const struct engine_result *result, engine_done_fn done,
+                                           void *context);
 // Reports the result. request_fail() builds one from the status.
 void request_finish(struct engine_requests *requests, struct engine_request *request,
                     const struct engine_result *result);
 void request_fail(struct engine_requests *requests, struct engine_request *request,
-                  uint16_t status);
+                  enum wire_status_code status);
 uint32_t request_count_releases(const struct engine_requests *requests); // without an answer so far
 // Frees the request without calling back.
 void request_cancel(struct engine_requests *requests, struct engine_request *request);
@@ -157,7 +158,7 @@ void admit_enqueue(struct engine_requests *requests, struct engine_request *requ
 
 // ---- reply.c
 // Does this status refuse the client itself, whatever it asks for?
-static inline bool reply_refuses_client(uint16_t status, uint16_t detail) {
+static inline bool reply_refuses_client(enum wire_status_code status, uint16_t detail) {
     return status == WIRE_UNAUTHENTICATED ||
            (status == WIRE_DENIED &&
             (detail == WIRE_DENIED_IDENTITY || detail == WIRE_DENIED_REVOKED ||
@@ -244,8 +245,9 @@ static inline uint64_t requests_next_ns(const struct engine_requests *requests) 
     return min_u64(min_u64(requests->wake_ns, request_young_ns(requests)),
                    timers_next_ns(&requests->request_timers));
 }
-uint16_t request_start(struct engine_requests *requests, const struct engine_call *call,
-                       engine_done_fn done, void *context);
+enum wire_status_code request_start(struct engine_requests *requests,
+                                    const struct engine_call *call, engine_done_fn done,
+                                    void *context);
 void request_refuse_all(struct engine_requests *requests, uint64_t since_ns);
 void request_close_all(struct engine_requests *requests);
 

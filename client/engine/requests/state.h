@@ -122,7 +122,7 @@ struct engine_gso { // gso.c: the batch that the next datagram may join
 // executed.
 #define SESSION_SURE_NS (30 * SECOND_NS)
 
-enum request_state {
+enum request_state : uint8_t {
     REQUEST_FREE = 0,
     REQUEST_FINISHED, // the result is known; the next tick reports it
     REQUEST_WAITING,  // for the cluster's id, a session, or room in its window; not sent yet
@@ -131,7 +131,7 @@ enum request_state {
 
 struct engine_request {
     // A new request begins with zeros up to `order`.
-    uint8_t state; // enum request_state
+    enum request_state state;
     bool urgent;
     bool owned;         // belongs to the caller: counts towards engine_options.operations
     bool spare;         // counts towards ENGINE_SPARE_CALLS instead

@@ -16,7 +16,7 @@
 struct commit_transfer {
     struct transfer transfer;
     struct steps steps;
-    uint8_t mode;             // enum wire_commit
+    enum wire_commit mode;
     uint32_t step_parts;      // parts of the steps that are uploaded
     uint32_t last_part_first; // the first step of the part that goes with the commit
     uint32_t step, part;      // of the next part of a value
@@ -204,9 +204,9 @@ static bool commit_take_answer(struct transfer *transfer, uint32_t label,
 
 // ---------------------------------------------------------------- starting
 
-static uint16_t start_transfer(struct engine_transfers *transfers,
-                               const struct commit_transfer *plan,
-                               struct transfer_parameters order) {
+static enum wire_status_code start_transfer(struct engine_transfers *transfers,
+                                            const struct commit_transfer *plan,
+                                            struct transfer_parameters order) {
     static const struct transfer_kind kind = {next_request, commit_take_answer, WIRE_OP_COMMIT};
     struct commit_transfer *commit = transfer_create(transfers, &kind, sizeof *commit, order);
     if (!commit) return ENGINE_LIMIT;
@@ -218,8 +218,9 @@ static uint16_t start_transfer(struct engine_transfers *transfers,
     return WIRE_OK;
 }
 
-uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_step *steps,
-                      uint32_t count, enum wire_commit mode, struct transfer_parameters order) {
+enum wire_status_code commit_start(struct engine_transfers *transfers,
+                                   const struct conclave_step *steps, uint32_t count,
+                                   enum wire_commit mode, struct transfer_parameters order) {
     struct commit_transfer plan; // only what find_value() and start_transfer() read
     plan.steps = (struct steps){.list = steps, .count = count, .first_upload = 1};
     plan.step = plan.step_parts = 0;

@@ -3,10 +3,10 @@
 #include "private.h"
 #include "task.h"
 
-static void on_compared_key(struct key_task *task, uint16_t status,
+static void on_compared_key(struct key_task *task, enum wire_status_code status,
                             const struct conclave_entry *key);
 
-static uint16_t read_next_key_or_commit(struct key_task *task) {
+static enum wire_status_code read_next_key_or_commit(struct key_task *task) {
     struct task_transaction *txn = &task->transaction;
     for (; txn->cursor < txn->shape.conditions; txn->cursor++) {
         const struct conclave_step *step = &txn->steps[txn->cursor];
@@ -17,7 +17,7 @@ static uint16_t read_next_key_or_commit(struct key_task *task) {
     return transaction_send_without_results(task);
 }
 
-static void on_compared_key(struct key_task *task, uint16_t status,
+static void on_compared_key(struct key_task *task, enum wire_status_code status,
                             const struct conclave_entry *key) {
     struct task_transaction *txn = &task->transaction;
     if (status != WIRE_OK && status != WIRE_NOT_FOUND) {
@@ -33,14 +33,14 @@ static void on_compared_key(struct key_task *task, uint16_t status,
     }
 }
 
-uint16_t emulate_start(struct key_task *task) {
+enum wire_status_code emulate_start(struct key_task *task) {
     struct task_transaction *txn = &task->transaction;
     if (!txn->plain) {
         txn->plain =
             scratch_take(&task->scratch, plan_plain_count(&txn->shape) * sizeof *txn->plain);
         txn->plain_ends = scratch_take(&task->scratch, txn->shape.ends_bytes);
     }
-    if (!txn->plain || !txn->plain_ends) return TASK_NO_MEMORY;
+    if (!txn->plain || !txn->plain_ends) return ENGINE_SYSTEM;
     plan_write_plain(txn->steps, &txn->shape, txn->plain, txn->plain_ends);
     txn->cursor = 0;
     return read_next_key_or_commit(task);

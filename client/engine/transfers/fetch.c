@@ -52,9 +52,10 @@ static bool take_part(struct transfer *transfer, uint32_t part,
     return !fetch->must_free;
 }
 
-static uint16_t start(struct engine_transfers *transfers, const struct transfer_kind *kind,
-                      const char *name, uint32_t name_length, struct wire_large large, void *buffer,
-                      struct transfer_parameters order) {
+static enum wire_status_code start(struct engine_transfers *transfers,
+                                   const struct transfer_kind *kind, const char *name,
+                                   uint32_t name_length, struct wire_large large, void *buffer,
+                                   struct transfer_parameters order) {
     if (large.upload == 0 || large.length == 0 || large.length > WIRE_LARGE_MAX)
         return WIRE_BAD_REQUEST;
     struct fetch *fetch = transfer_create(transfers, kind, sizeof *fetch, order);
@@ -65,16 +66,17 @@ static uint16_t start(struct engine_transfers *transfers, const struct transfer_
     return WIRE_OK;
 }
 
-uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
-                     struct wire_large large, void *buffer, struct transfer_parameters order) {
+enum wire_status_code fetch_start(struct engine_transfers *transfers, const char *name,
+                                  uint32_t name_length, struct wire_large large, void *buffer,
+                                  struct transfer_parameters order) {
     static const struct transfer_kind kind = {fetch_next_request, take_part, WIRE_OP_READ_PART};
     if (name_length == 0 || name_length > WIRE_NAME_MAX) return WIRE_BAD_REQUEST;
     return start(transfers, &kind, name, name_length, large, buffer, order);
 }
 
-uint16_t fetch_pinned_start(struct engine_transfers *transfers, const char *name,
-                            uint32_t name_length, struct wire_large large, void *buffer,
-                            struct transfer_parameters order) {
+enum wire_status_code fetch_pinned_start(struct engine_transfers *transfers, const char *name,
+                                         uint32_t name_length, struct wire_large large,
+                                         void *buffer, struct transfer_parameters order) {
     // It counts as a change, so that a child process does not free what its parent reads.
     static const struct transfer_kind kind = {fetch_next_request, take_part, WIRE_OP_UPLOAD};
     return start(transfers, &kind, name, name_length, large, buffer, order);

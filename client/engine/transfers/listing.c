@@ -6,8 +6,8 @@
 static void on_page(void *context, const struct engine_result *page);
 static void on_large_name(void *context, const struct engine_result *page);
 
-static uint16_t ask_for_prefix(struct key_task *task, bool names_only, uint16_t max,
-                               engine_done_fn done) {
+static enum wire_status_code ask_for_prefix(struct key_task *task, bool names_only, uint16_t max,
+                                            engine_done_fn done) {
     const struct conclave_list_options *options = &task->listing;
     const struct engine_call call = {.op = WIRE_OP_RANGE,
                                      .mode = names_only ? WIRE_RANGE_NAMES : 0,
@@ -19,7 +19,7 @@ static uint16_t ask_for_prefix(struct key_task *task, bool names_only, uint16_t 
     return task_ask(task, call, done);
 }
 
-static uint16_t ask_for_page(struct key_task *task) {
+static enum wire_status_code ask_for_page(struct key_task *task) {
     const struct conclave_list_options *options = &task->listing;
     bool names_only = options->flags & CONCLAVE_READ_NO_VALUES;
     uint16_t max = (uint16_t)(options->max < CONCLAVE_LIST_MAX ? options->max : 0); // no more fit
@@ -39,7 +39,7 @@ static uint16_t ask_for_page(struct key_task *task) {
     return task_ask(task, call, on_page);
 }
 
-static void go_on(struct key_task *task, uint16_t started) {
+static void go_on(struct key_task *task, enum wire_status_code started) {
     if (started != WIRE_OK) task_finish(task, started);
 }
 
@@ -48,7 +48,8 @@ static void report_page(struct key_task *task, struct conclave_entry *keys, uint
     task_finish_with_keys(task, keys, count);
 }
 
-static void on_large_key(struct key_task *task, uint16_t status, const struct conclave_entry *key) {
+static void on_large_key(struct key_task *task, enum wire_status_code status,
+                         const struct conclave_entry *key) {
     if (!key) {
         go_on(task, status == WIRE_NOT_FOUND ? ask_for_page(task) : status);
         return;
@@ -89,7 +90,8 @@ static void on_page(void *context, const struct engine_result *page) {
         take_page(context, page, false);
 }
 
-uint16_t listing_start(struct key_task *task, const struct conclave_list_options *options) {
+enum wire_status_code listing_start(struct key_task *task,
+                                    const struct conclave_list_options *options) {
     static_assert(TASK_ROOM_BYTES >= 3 * (WIRE_NAME_MAX + 1), "the copies need no allocation");
     uint32_t known = CONCLAVE_READ_NO_VALUES | CONCLAVE_READ_NO_LARGE |
                      (options->end ? CONCLAVE_READ_INTERNAL : 0);

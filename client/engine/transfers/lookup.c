@@ -7,7 +7,7 @@
 
 static void on_key(void *context, const struct engine_result *answer);
 
-static uint16_t ask_for_key(struct key_task *task, uint16_t op) {
+static enum wire_status_code ask_for_key(struct key_task *task, uint16_t op) {
     const struct engine_name *name = &task->lookup.name;
     char end[CONCLAVE_NAME_MAX];
     struct engine_call call = {.op = op, .name = name->text, .name_length = name->length};
@@ -20,14 +20,14 @@ static uint16_t ask_for_key(struct key_task *task, uint16_t op) {
     return task_ask(task, call, on_key);
 }
 
-static void end(struct key_task *task, uint16_t status) {
+static void end(struct key_task *task, enum wire_status_code status) {
     struct lookup *lookup = &task->lookup;
     if (status == ENGINE_TIMEOUT && lookup->repeated) status = WIRE_BUSY;
     lookup->done(task, status, status == WIRE_OK ? &lookup->key : NULL);
 }
 
 static void ask_again(struct key_task *task, uint16_t op) {
-    uint16_t status = ask_for_key(task, op);
+    enum wire_status_code status = ask_for_key(task, op);
     if (status != WIRE_OK) end(task, status);
 }
 
@@ -47,15 +47,15 @@ static void on_fetched(void *context, const struct engine_result *answer) {
     end(task, answer->status);
 }
 
-static uint16_t fetch(struct key_task *task, struct wire_large large) {
+static enum wire_status_code fetch(struct key_task *task, struct wire_large large) {
     const struct engine_name *name = &task->lookup.name;
     struct transfer_parameters order;
-    uint16_t status = task_prepare_transfer(task, on_fetched, &order);
+    enum wire_status_code status = task_prepare_transfer(task, on_fetched, &order);
     if (status != WIRE_OK) return status;
     if (large.length > WIRE_LARGE_MAX) return WIRE_BAD_REQUEST;
     task_free_buffer(task);
     task->buffer = task->scratch.options->allocate(large.length + 1u);
-    if (!task->buffer) return TASK_NO_MEMORY;
+    if (!task->buffer) return ENGINE_SYSTEM;
     return fetch_start(task->transfers, name->text, name->length, large, task->buffer, order);
 }
 
@@ -68,7 +68,7 @@ static void take_key(struct key_task *task, struct wire_large large) {
         lookup->key.value_length = 0;
     }
     bool fetches = !lookup->key.value && !(lookup->flags & CONCLAVE_READ_NO_LARGE);
-    uint16_t status = fetches ? fetch(task, large) : WIRE_OK;
+    enum wire_status_code status = fetches ? fetch(task, large) : WIRE_OK;
     if (!fetches || status != WIRE_OK) end(task, status);
 }
 
@@ -91,8 +91,8 @@ static void on_key(void *context, const struct engine_result *answer) {
         end(task, answer->status);
 }
 
-uint16_t lookup_start(struct key_task *task, const void *name, size_t length, uint32_t flags,
-                      lookup_done_fn done) {
+enum wire_status_code lookup_start(struct key_task *task, const void *name, size_t length,
+                                   uint32_t flags, lookup_done_fn done) {
     struct lookup *lookup = &task->lookup;
     memset(lookup, 0, offsetof(struct lookup, key));
     lookup->done = done;
@@ -103,7 +103,8 @@ uint16_t lookup_start(struct key_task *task, const void *name, size_t length, ui
 
 // ---------------------------------------------------------------- the caller's get
 
-static void on_got(struct key_task *task, uint16_t status, const struct conclave_entry *key) {
+static void on_got(struct key_task *task, enum wire_status_code status,
+                   const struct conclave_entry *key) {
     task->result.index = task->lookup.index;
     if (!key) {
         task_finish(task, status);
@@ -115,7 +116,7 @@ static void on_got(struct key_task *task, uint16_t status, const struct conclave
     task_finish_with_keys(task, &copy, 1);
 }
 
-uint16_t get_start(struct key_task *task, const struct engine_get_options *options) {
+enum wire_status_code get_start(struct key_task *task, const struct engine_get_options *options) {
     const uint32_t known =
         CONCLAVE_READ_NO_VALUES | CONCLAVE_READ_NO_LARGE | CONCLAVE_READ_DEADLINE;
     if (options->name_length == 0 || !name_fits(options->name, options->name_length) ||

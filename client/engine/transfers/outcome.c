@@ -140,7 +140,7 @@ static bool read_again(struct key_task *task) {
     if (!only_gets(txn) || txn->rereads == REREADS_MAX) return false;
     txn->rereads++;
     for (uint32_t i = txn->first; i < txn->end; i++) txn->notes[i].value = NULL;
-    uint16_t status = transaction_repeat(task);
+    enum wire_status_code status = transaction_repeat(task);
     if (status != WIRE_OK) transaction_end(task, status);
     return true;
 }
@@ -155,14 +155,14 @@ static void on_value(void *context, const struct engine_result *answer) {
     read_values(task);
 }
 
-static uint16_t fetch_value(struct key_task *task, struct wire_large large) {
+static enum wire_status_code fetch_value(struct key_task *task, struct wire_large large) {
     struct task_transaction *txn = &task->transaction;
     const struct conclave_step *get = &txn->steps[txn->cursor];
     struct transfer_parameters order;
-    uint16_t status = task_order_results(task, on_value, &order);
+    enum wire_status_code status = task_order_results(task, on_value, &order);
     if (status != WIRE_OK || large.length > WIRE_LARGE_MAX) return WIRE_TOO_LARGE;
     char *value = scratch_allocate(&task->scratch, large.length + 1u);
-    if (!value) return TASK_NO_MEMORY;
+    if (!value) return ENGINE_SYSTEM;
     value[large.length] = 0;
     status = (only_gets(txn) ? fetch_start : fetch_pinned_start)(
         task->transfers, get->name, (uint32_t)get->name_length, large, value, order);
@@ -191,13 +191,13 @@ static void on_stored_results(void *context, const struct engine_result *answer)
     read_values(task);
 }
 
-static uint16_t fetch_results(struct key_task *task, struct wire_outcome outcome) {
+static enum wire_status_code fetch_results(struct key_task *task, struct wire_outcome outcome) {
     struct task_transaction *txn = &task->transaction;
     struct transfer_parameters order;
-    uint16_t status = task_order_results(task, on_stored_results, &order);
+    enum wire_status_code status = task_order_results(task, on_stored_results, &order);
     if (status != WIRE_OK || outcome.length > WIRE_RESULTS_MAX) return WIRE_TOO_LARGE;
     uint8_t *results = scratch_allocate(&task->scratch, outcome.length);
-    if (!results) return TASK_NO_MEMORY;
+    if (!results) return ENGINE_SYSTEM;
     status =
         fetch_pinned_start(task->transfers, "", 0,
                            (struct wire_large){outcome.upload, outcome.length}, results, order);

@@ -196,7 +196,7 @@ static uint32_t find_refused_in_plain(const struct conclave_step *steps,
     }
 }
 
-static bool can_be_refused_with(const struct conclave_step *action, uint16_t status) {
+static bool can_be_refused_with(const struct conclave_step *action, enum wire_status_code status) {
     bool puts = action->kind == CONCLAVE_DO_PUT;
     switch (status) {
     case WIRE_CONFLICT:

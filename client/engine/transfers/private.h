@@ -50,8 +50,8 @@ struct steps {
 
 // These return WIRE_OK, WIRE_BAD_REQUEST or WIRE_TOO_LARGE. The first checks what would get lost in
 // steps_fill_part(). The second checks everything.
-uint16_t step_check(const struct conclave_step *step);
-uint16_t steps_check(const struct conclave_step *steps, uint32_t count);
+enum wire_status_code step_check(const struct conclave_step *step);
+enum wire_status_code steps_check(const struct conclave_step *steps, uint32_t count);
 
 static inline enum wire_list_of_steps step_list(const struct conclave_step *step) {
     return wire_step_list(&(struct wire_step){.kind = step->kind, .flags = step->flags});

@@ -14,13 +14,14 @@ static uint64_t wanted_version(const struct task_transaction *txn) { // 0: any
 
 static void look_up(struct key_task *task, uint32_t flags, lookup_done_fn done) {
     const struct conclave_step *action = action_of(&task->transaction);
-    uint16_t status = lookup_start(task, action->name, action->name_length,
-                                   CONCLAVE_READ_NO_VALUES | flags, done);
+    enum wire_status_code status = lookup_start(task, action->name, action->name_length,
+                                                CONCLAVE_READ_NO_VALUES | flags, done);
     if (status != WIRE_OK) done(task, status, NULL);
 }
 
 // A conflict must not name a state in which the write would have happened. So it is repeated then.
-static void on_present(struct key_task *task, uint16_t status, const struct conclave_entry *key) {
+static void on_present(struct key_task *task, enum wire_status_code status,
+                       const struct conclave_entry *key) {
     const struct conclave_step *action = action_of(&task->transaction);
     uint64_t wanted = wanted_version(&task->transaction);
     bool is_missing = status == WIRE_NOT_FOUND;
@@ -32,7 +33,8 @@ static void on_present(struct key_task *task, uint16_t status, const struct conc
     task_finish(task, is_missing && must_exist ? WIRE_NOT_FOUND : WIRE_CONFLICT);
 }
 
-static void on_written(struct key_task *task, uint16_t status, const struct conclave_entry *key) {
+static void on_written(struct key_task *task, enum wire_status_code status,
+                       const struct conclave_entry *key) {
     if (key && key->modified == task->result.revision) task->result.version = key->version;
     task_finish(task, WIRE_OK);
 }
@@ -53,7 +55,7 @@ static void end_success(struct key_task *task) {
     }
 }
 
-void single_end(struct key_task *task, uint16_t status) {
+void single_end(struct key_task *task, enum wire_status_code status) {
     const struct task_transaction *txn = &task->transaction;
     if (status == WIRE_OK && task->result.succeeded) {
         end_success(task);

@@ -25,7 +25,7 @@ SAME(LONG_STEPS_MAX, LONG_STEPS_MAX);
 SAME(RANGE_KEYS_MAX, RANGE_KEYS_MAX);
 SAME(TAG_MAX, FORM_TAG);
 
-uint16_t step_check(const struct conclave_step *step) {
+enum wire_status_code step_check(const struct conclave_step *step) {
     if (step->name_length > WIRE_NAME_MAX || step->tag > CONCLAVE_TAG_MAX ||
         (step->name_length && !step->name) || (step->value_length && !step->value))
         return WIRE_BAD_REQUEST;
@@ -35,20 +35,20 @@ uint16_t step_check(const struct conclave_step *step) {
     return step->value_length > longest ? WIRE_TOO_LARGE : WIRE_OK;
 }
 
-static uint16_t steps_check_order(const struct conclave_step *steps, uint32_t count) {
+static enum wire_status_code steps_check_order(const struct conclave_step *steps, uint32_t count) {
     if (count == 0 || count > WIRE_LONG_STEPS_MAX) return WIRE_BAD_REQUEST;
     for (uint32_t i = 0; i < count; i++) {
-        uint16_t status = step_check(&steps[i]);
+        enum wire_status_code status = step_check(&steps[i]);
         if (status != WIRE_OK) return status;
         if (i > 0 && step_list(&steps[i]) < step_list(&steps[i - 1])) return WIRE_BAD_REQUEST;
     }
     return WIRE_OK;
 }
 
-uint16_t steps_check(const struct conclave_step *steps, uint32_t count) {
+enum wire_status_code steps_check(const struct conclave_step *steps, uint32_t count) {
     const struct steps all = {.list = steps, .count = count, .first_upload = 1};
     _Alignas(8) uint8_t part[WIRE_VALUE_MAX];
-    uint16_t status = steps_check_order(steps, count);
+    enum wire_status_code status = steps_check_order(steps, count);
     for (uint32_t next = 0; status == WIRE_OK && next < count;) {
         if (!wire_steps_fit(part, steps_fill_part(&all, &next, part))) status = WIRE_BAD_REQUEST;
     }

@@ -67,7 +67,7 @@ void task_prepare(const struct engine_task *given, struct engine_transfers *tran
     task->result.step = CONCLAVE_NO_STEP;
 }
 
-uint16_t task_started(struct key_task *task, uint16_t status) {
+enum wire_status_code task_started(struct key_task *task, enum wire_status_code status) {
     if (status == WIRE_OK) return status;
     if (task->on_end) task->on_end(task, status);
     scratch_free(&task->scratch);
@@ -80,33 +80,34 @@ static bool belongs_to_parent(const struct key_task *task) {
     return task->changes_keys && task->forks != task->transfers->forks;
 }
 
-static uint16_t may_go_on(const struct key_task *task) {
+static enum wire_status_code may_go_on(const struct key_task *task) {
     if (task->transfers->requests->closed) return ENGINE_CLOSED;
     if (belongs_to_parent(task)) return WIRE_UNKNOWN;
     return task->given_up ? WIRE_CANCELLED : WIRE_OK;
 }
 
-uint16_t task_order_results(struct key_task *task, engine_done_fn done,
-                            struct transfer_parameters *order) {
+enum wire_status_code task_order_results(struct key_task *task, engine_done_fn done,
+                                         struct transfer_parameters *order) {
     *order = (struct transfer_parameters){done, task, .times_each_request = true};
     return may_go_on(task);
 }
 
-uint16_t task_prepare_transfer(struct key_task *task, engine_done_fn done,
-                               struct transfer_parameters *order) {
+enum wire_status_code task_prepare_transfer(struct key_task *task, engine_done_fn done,
+                                            struct transfer_parameters *order) {
     struct engine_requests *requests = task->transfers->requests;
     *order = (struct transfer_parameters){done, task, task->deadline_ns};
-    uint16_t status = may_go_on(task);
+    enum wire_status_code status = may_go_on(task);
     if (status != WIRE_OK) return status;
     if (requests->now_ns < task->deadline_ns) return WIRE_OK;
     requests_count(requests, ENGINE_COUNT_TIMEOUTS);
     return ENGINE_TIMEOUT;
 }
 
-uint16_t task_ask(struct key_task *task, struct engine_call call, engine_done_fn done) {
+enum wire_status_code task_ask(struct key_task *task, struct engine_call call,
+                               engine_done_fn done) {
     struct engine_requests *requests = task->transfers->requests;
     struct transfer_parameters order;
-    uint16_t status = task_prepare_transfer(task, done, &order);
+    enum wire_status_code status = task_prepare_transfer(task, done, &order);
     if (status != WIRE_OK) return status;
     call.timeout_ns = order.deadline_ns - requests->now_ns;
     return request_start(requests, &call, done, task);
@@ -120,17 +121,17 @@ void task_take_numbers(struct key_task *task, const struct engine_result *answer
 
 // ---------------------------------------------------------------- the end
 
-void task_finish(struct key_task *task, uint16_t status) {
+void task_finish(struct key_task *task, enum wire_status_code status) {
     struct conclave_result result = task->result;
     struct scratch scratch = task->scratch;
     char *buffer = task->buffer;
     result.status = (enum conclave_status)status;
     char name[WIRE_NAME_MAX + 1];
     if (result.name) result.name = memcpy(name, result.name, strlen(result.name) + 1);
-    if (status == TASK_NO_MEMORY) result.reason = "There is not enough memory for the value.";
+    if (status == ENGINE_SYSTEM) result.reason = "There is not enough memory for the value.";
     if (belongs_to_parent(task))
         result = (struct conclave_result){.status = CONCLAVE_UNKNOWN, .step = CONCLAVE_NO_STEP};
-    if (task->on_end) task->on_end(task, (uint16_t)result.status);
+    if (task->on_end) task->on_end(task, (enum wire_status_code)result.status);
     task->done(task->context, &result, task->detail);
     scratch_free(&scratch);
     if (buffer) scratch.options->release(buffer);
@@ -153,10 +154,10 @@ void task_finish_with_keys(struct key_task *task, struct conclave_entry *keys, u
 
 static void on_later(void *context, const struct engine_result *answer) {
     struct key_task *task = context;
-    task_finish(task, (uint16_t)task->result.status);
+    task_finish(task, (enum wire_status_code)task->result.status);
 }
 
-uint16_t task_finish_later(struct key_task *task, uint16_t status) {
+enum wire_status_code task_finish_later(struct key_task *task, enum wire_status_code status) {
     struct engine_requests *requests = task->transfers->requests;
     task->result.status = (enum conclave_status)status;
     if (requests->closed) return ENGINE_CLOSED;

@@ -17,8 +17,6 @@
 #include "plan.h"
 #include "transfers.h"
 
-#define TASK_NO_MEMORY ((uint16_t)CONCLAVE_SYSTEM)
-
 struct key_task;
 
 struct scratch { // memory that is freed all at once. It starts in a buffer of its owner
@@ -29,7 +27,7 @@ struct scratch { // memory that is freed all at once. It starts in a buffer of i
 };
 
 // `key` is NULL unless the status is WIRE_OK. The key is valid until the task's next step.
-typedef void (*lookup_done_fn)(struct key_task *task, uint16_t status,
+typedef void (*lookup_done_fn)(struct key_task *task, enum wire_status_code status,
                                const struct conclave_entry *key);
 
 struct lookup {
@@ -85,7 +83,7 @@ struct key_task {
     engine_task_fn done;
     void *context;
     // May be NULL. Also runs if the task never starts.
-    void (*on_end)(struct key_task *task, uint16_t status);
+    void (*on_end)(struct key_task *task, enum wire_status_code status);
     uint64_t deadline_ns;
     uint32_t forks;    // engine_transfers.forks when the task began
     bool changes_keys; // then a child process must not continue the task
@@ -108,7 +106,7 @@ struct key_task {
 // ---- task.c
 void task_prepare(const struct engine_task *given, struct engine_transfers *transfers);
 // Takes the status of the task's first step. After a failure, frees the task's memory.
-uint16_t task_started(struct key_task *task, uint16_t status);
+enum wire_status_code task_started(struct key_task *task, enum wire_status_code status);
 // These return NULL if there is no memory. scratch_take() aligns to 8. scratch_allocate() never
 // uses the owner's buffer, so its memory stays valid while the caller's callback reuses the task.
 void *scratch_take(struct scratch *scratch, size_t bytes);
@@ -121,40 +119,42 @@ static inline void task_note(const struct key_task *task, enum engine_counter co
     requests_count(task->transfers->requests, counter);
 }
 // Fills in the next transfer's callback and deadline. Any status but WIRE_OK: the task must end.
-uint16_t task_prepare_transfer(struct key_task *task, engine_done_fn done,
-                               struct transfer_parameters *order);
+enum wire_status_code task_prepare_transfer(struct key_task *task, engine_done_fn done,
+                                            struct transfer_parameters *order);
 // The same for reading the results of a transaction that has run. A timeout would lose them, so the
 // timeout counts from the latest part.
-uint16_t task_order_results(struct key_task *task, engine_done_fn done,
-                            struct transfer_parameters *order);
-uint16_t task_ask(struct key_task *task, struct engine_call call, engine_done_fn done);
+enum wire_status_code task_order_results(struct key_task *task, engine_done_fn done,
+                                         struct transfer_parameters *order);
+enum wire_status_code task_ask(struct key_task *task, struct engine_call call, engine_done_fn done);
 void task_take_numbers(struct key_task *task, const struct engine_result *answer); // to its result
 // Reports task->result. The task's memory belongs to the caller again.
-void task_finish(struct key_task *task, uint16_t status);
+void task_finish(struct key_task *task, enum wire_status_code status);
 void task_finish_with_keys(struct key_task *task, struct conclave_entry *keys, uint32_t count);
-uint16_t task_finish_later(struct key_task *task, uint16_t status);
+enum wire_status_code task_finish_later(struct key_task *task, enum wire_status_code status);
 
 // ---- lookup.c, listing.c
-uint16_t lookup_start(struct key_task *task, const void *name, size_t length, uint32_t flags,
-                      lookup_done_fn done);
-uint16_t get_start(struct key_task *task, const struct engine_get_options *options);
-uint16_t listing_start(struct key_task *task, const struct conclave_list_options *options);
+enum wire_status_code lookup_start(struct key_task *task, const void *name, size_t length,
+                                   uint32_t flags, lookup_done_fn done);
+enum wire_status_code get_start(struct key_task *task, const struct engine_get_options *options);
+enum wire_status_code listing_start(struct key_task *task,
+                                    const struct conclave_list_options *options);
 
 // ---- transaction.c. These three prepare a transaction: they reserve, copy and check its steps.
-uint16_t transaction_reserve(struct key_task *task, uint32_t count, bool is_single);
-uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step *step,
-                               uint32_t origin);
-uint16_t transaction_check(struct key_task *task, bool needs_no_results);
-uint16_t transaction_start(struct key_task *task);
-uint16_t transaction_start_else(struct key_task *task, uint32_t lost_fence);
+enum wire_status_code transaction_reserve(struct key_task *task, uint32_t count, bool is_single);
+enum wire_status_code transaction_copy_step(struct key_task *task, const struct conclave_step *step,
+                                            uint32_t origin);
+enum wire_status_code transaction_check(struct key_task *task, bool needs_no_results);
+enum wire_status_code transaction_start(struct key_task *task);
+enum wire_status_code transaction_start_else(struct key_task *task, uint32_t lost_fence);
 // For the other stages.
-uint16_t transaction_send_without_results(struct key_task *task);
-uint16_t transaction_repeat(struct key_task *task); // after an attempt that has changed nothing
+enum wire_status_code transaction_send_without_results(struct key_task *task);
+enum wire_status_code
+transaction_repeat(struct key_task *task); // after an attempt that has changed nothing
 void transaction_blame(struct key_task *task, uint32_t condition); // the condition does not hold
-void transaction_end(struct key_task *task, uint16_t status);
+void transaction_end(struct key_task *task, enum wire_status_code status);
 
 // ---- emulate.c
-uint16_t emulate_start(struct key_task *task); // sends it as a commit without results
+enum wire_status_code emulate_start(struct key_task *task); // sends it as a commit without results
 
 // ---- outcome.c
 // Takes the results of an answer with WIRE_OK, reads what is missing, and ends the transaction.
@@ -163,6 +163,6 @@ struct conclave_txn_result outcome_first(const struct key_task *task);
 void outcome_report(struct key_task *task);
 
 // ---- single.c
-void single_end(struct key_task *task, uint16_t status);
+void single_end(struct key_task *task, enum wire_status_code status);
 
 #endif

@@ -11,23 +11,23 @@ static const char twice[] = "A list of actions can change each key only once.";
 
 // ---------------------------------------------------------------- preparing
 
-uint16_t transaction_reserve(struct key_task *task, uint32_t count, bool is_single) {
+enum wire_status_code transaction_reserve(struct key_task *task, uint32_t count, bool is_single) {
     struct task_transaction *txn = &task->transaction;
     if (count > WIRE_LONG_STEPS_MAX) return WIRE_TOO_LARGE;
     task->changes_keys = true;
     *txn = (struct task_transaction){.ended = CONCLAVE_NO_STEP, .is_single = is_single};
     txn->steps = scratch_take(&task->scratch, count * sizeof *txn->steps);
     txn->notes = scratch_take(&task->scratch, count * sizeof *txn->notes);
-    return txn->steps && txn->notes ? WIRE_OK : TASK_NO_MEMORY;
+    return txn->steps && txn->notes ? WIRE_OK : ENGINE_SYSTEM;
 }
 
-uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step *step,
-                               uint32_t origin) {
+enum wire_status_code transaction_copy_step(struct key_task *task, const struct conclave_step *step,
+                                            uint32_t origin) {
     struct task_transaction *txn = &task->transaction;
-    uint16_t status = step_check(step);
+    enum wire_status_code status = step_check(step);
     if (status != WIRE_OK) return status;
     char *name = scratch_take(&task->scratch, step->name_length + 1 + step->value_length);
-    if (!name) return TASK_NO_MEMORY;
+    if (!name) return ENGINE_SYSTEM;
     char *value = name + step->name_length + 1;
     if (step->name_length > 0) memcpy(name, step->name, step->name_length);
     name[step->name_length] = 0;
@@ -42,9 +42,9 @@ uint16_t transaction_copy_step(struct key_task *task, const struct conclave_step
     return WIRE_OK;
 }
 
-uint16_t transaction_check(struct key_task *task, bool needs_no_results) {
+enum wire_status_code transaction_check(struct key_task *task, bool needs_no_results) {
     struct task_transaction *txn = &task->transaction;
-    uint16_t status = steps_check(txn->steps, txn->count);
+    enum wire_status_code status = steps_check(txn->steps, txn->count);
     if (status != WIRE_OK) return status;
     for (uint32_t i = 0; i < txn->count; i++) {
         if (step_is_fence(&txn->steps[i]) && txn->steps[i].relation != CONCLAVE_EQUAL)
@@ -64,7 +64,7 @@ void transaction_blame(struct key_task *task, uint32_t condition) {
     task->result.step = task->transaction.notes[condition].origin;
 }
 
-void transaction_end(struct key_task *task, uint16_t status) {
+void transaction_end(struct key_task *task, enum wire_status_code status) {
     if (status == ENGINE_TIMEOUT && task->transaction.repeated) {
         status = WIRE_BUSY;
         task->result.reason = "The keys of its conditions kept changing until the timeout.";
@@ -77,7 +77,7 @@ void transaction_end(struct key_task *task, uint16_t status) {
         task_finish(task, status);
 }
 
-static void transaction_go_on(struct key_task *task, uint16_t started) {
+static void transaction_go_on(struct key_task *task, enum wire_status_code started) {
     if (started != WIRE_OK) transaction_end(task, started);
 }
 
@@ -139,7 +139,7 @@ static void on_answer(void *context, const struct engine_result *answer) {
 
 // ---------------------------------------------------------------- sending
 
-static uint16_t send_txn(struct key_task *task) {
+static enum wire_status_code send_txn(struct key_task *task) {
     const struct task_transaction *txn = &task->transaction;
     _Alignas(8) uint8_t value[WIRE_VALUE_MAX];
     struct engine_call call = {.op = WIRE_OP_TXN, .value = value};
@@ -147,19 +147,19 @@ static uint16_t send_txn(struct key_task *task) {
     return task_ask(task, call, on_answer);
 }
 
-static uint16_t send_commit(struct key_task *task, const struct conclave_step *steps,
-                            uint32_t count, enum wire_commit mode) {
+static enum wire_status_code send_commit(struct key_task *task, const struct conclave_step *steps,
+                                         uint32_t count, enum wire_commit mode) {
     struct transfer_parameters order;
-    uint16_t status = task_prepare_transfer(task, on_answer, &order);
+    enum wire_status_code status = task_prepare_transfer(task, on_answer, &order);
     return status == WIRE_OK ? commit_start(task->transfers, steps, count, mode, order) : status;
 }
 
-uint16_t transaction_send_without_results(struct key_task *task) {
+enum wire_status_code transaction_send_without_results(struct key_task *task) {
     const struct task_transaction *txn = &task->transaction;
     return send_commit(task, txn->plain, plan_plain_count(&txn->shape), WIRE_COMMIT_PLAIN);
 }
 
-uint16_t transaction_start(struct key_task *task) {
+enum wire_status_code transaction_start(struct key_task *task) {
     struct task_transaction *txn = &task->transaction;
     uint32_t repeated =
         txn->shape.fits_txn ? plan_find_repeated_name(txn->steps, &txn->shape) : CONCLAVE_NO_STEP;
@@ -179,7 +179,7 @@ uint16_t transaction_start(struct key_task *task) {
                        txn->shape.has_gets ? WIRE_COMMIT_PINNED : WIRE_COMMIT_RESULTS);
 }
 
-uint16_t transaction_repeat(struct key_task *task) {
+enum wire_status_code transaction_repeat(struct key_task *task) {
     task_note(task, ENGINE_COUNT_TRANSACTIONS_REPEATED);
     task->transaction.repeated = true;
     if (!task->transaction.is_else) {
@@ -192,7 +192,7 @@ uint16_t transaction_repeat(struct key_task *task) {
 
 // The cluster could not tell: it has no name for a grant that has ended, and it still accepts the
 // token of a kept lock. So the other actions run as a transaction without conditions.
-uint16_t transaction_start_else(struct key_task *task, uint32_t lost_fence) {
+enum wire_status_code transaction_start_else(struct key_task *task, uint32_t lost_fence) {
     struct task_transaction *txn = &task->transaction;
     uint32_t skipped = txn->shape.conditions + txn->shape.thens;
     transaction_blame(task, lost_fence);

@@ -82,7 +82,7 @@ void transfer_decide(struct transfer *transfer, const struct engine_result *answ
     transfer->dates = transfer->transfers->requests->dates;
 }
 
-static void set_status(struct transfer *transfer, uint16_t status) {
+static void set_status(struct transfer *transfer, enum wire_status_code status) {
     transfer_decide(transfer, &(struct engine_result){.status = status});
 }
 
@@ -111,7 +111,7 @@ static void end_transfer(struct engine_transfers *transfers, struct transfer *tr
 // Ends it without waiting for answers. `status` is for a transfer that has certainly changed
 // nothing.
 static void stop_transfer(struct engine_transfers *transfers, struct transfer *transfer,
-                          uint16_t status) {
+                          enum wire_status_code status) {
     bool may_have_happened = false;
     EACH(engine_slot, slot, &transfer->slots, link) {
         const struct engine_request *request = slot->request;

@@ -60,16 +60,18 @@ void transfer_leave_changes_to_parent(struct engine_transfers *transfers);
 // request is uploaded. The result is that of WIRE_OP_COMMIT, with WIRE_UNKNOWN only if the commit
 // itself was sent, and WIRE_BUSY if the uploads got lost several times. Commits with uploads queue,
 // and others may overtake them.
-uint16_t commit_start(struct engine_transfers *transfers, const struct conclave_step *steps,
-                      uint32_t count, enum wire_commit mode, struct transfer_parameters order);
+enum wire_status_code commit_start(struct engine_transfers *transfers,
+                                   const struct conclave_step *steps, uint32_t count,
+                                   enum wire_commit mode, struct transfer_parameters order);
 // engine.h describes this as engine_fetch().
-uint16_t fetch_start(struct engine_transfers *transfers, const char *name, uint32_t name_length,
-                     struct wire_large large, void *buffer, struct transfer_parameters order);
+enum wire_status_code fetch_start(struct engine_transfers *transfers, const char *name,
+                                  uint32_t name_length, struct wire_large large, void *buffer,
+                                  struct transfer_parameters order);
 // Fetches a value that the cluster keeps (pins) for a commit's get, and then unpins it. With an
 // empty name, fetches the stored results of a commit, and then drops them.
-uint16_t fetch_pinned_start(struct engine_transfers *transfers, const char *name,
-                            uint32_t name_length, struct wire_large large, void *buffer,
-                            struct transfer_parameters order);
+enum wire_status_code fetch_pinned_start(struct engine_transfers *transfers, const char *name,
+                                         uint32_t name_length, struct wire_large large,
+                                         void *buffer, struct transfer_parameters order);
 // Gives up the transfer, or the single request, that has this context.
 void transfer_give_up(struct engine_transfers *transfers, const void *context);
 

@@ -62,7 +62,7 @@ static void engine_watch_free_watch(struct engine_watch *watch) {
     timer_stop(&watch->watches->timers, &watch->timer);
 }
 
-static void end_watch(struct engine_watch *watch, uint16_t status) {
+static void end_watch(struct engine_watch *watch, enum wire_status_code status) {
     engine_watch_end_fn on_end = watch->on_end;
     void *context = watch->context;
     engine_watch_free_watch(watch);
@@ -140,7 +140,8 @@ void watch_take_events(struct engine_watch *watch, const struct engine_result *a
 }
 
 // The status that decides what the watch does next.
-static uint16_t verdict_of(const struct engine_watch *watch, uint16_t status) {
+static enum wire_status_code verdict_of(const struct engine_watch *watch,
+                                        enum wire_status_code status) {
     // Each question counts against the quota anew, and a newer watch may have taken its place.
     return status == WIRE_FULL && watch->served ? WIRE_BUSY : status;
 }
@@ -291,8 +292,8 @@ static void on_position_checked(void *context, const struct engine_result *answe
 
 // ---------------------------------------------------------------- opening and closing
 
-uint16_t watch_open(struct engine_watches *watches, const struct engine_watch_options *options,
-                    uint64_t *id) {
+enum wire_status_code watch_open(struct engine_watches *watches,
+                                 const struct engine_watch_options *options, uint64_t *id) {
     if (options->space >= WIRE_SPACES || options->name_length > WIRE_NAME_MAX ||
         !options->on_event || (options->name_length == 0 && !options->prefix) ||
         (options->mirrors && options->space != WIRE_SPACE_KEY)) {
@@ -342,7 +343,7 @@ bool watch_close(struct engine_watches *watches, uint64_t id) {
     return false;
 }
 
-void watch_end_all(struct engine_watches *watches, uint16_t status) {
+void watch_end_all(struct engine_watches *watches, enum wire_status_code status) {
     for (uint32_t i = 0; i < watches->requests->options.watches; i++) {
         struct engine_watch *watch = &watches->slots[i];
         if (watch->state == WATCH_FREE) continue;

@@ -8,7 +8,7 @@
 
 #include "requests/requests.h"
 
-enum watch_state {
+enum watch_state : uint8_t {
     WATCH_FREE = 0,
     WATCH_READING,  // asks for the present revision ...
     WATCH_LOCATING, // ... and then for the revision at the time when the watch was opened
@@ -33,7 +33,7 @@ struct watch_mirror {   // mirror.c
 };
 
 struct engine_watch {
-    uint8_t state; // enum watch_state
+    enum watch_state state;
     bool prefix;
     uint8_t locate_attempts;
     uint8_t compacted; // how many nodes have said that they no longer have the next event
@@ -82,11 +82,11 @@ static inline void watches_place(struct engine_watches *watches, struct layout *
 }
 
 // engine.h describes these two.
-uint16_t watch_open(struct engine_watches *watches, const struct engine_watch_options *options,
-                    uint64_t *id);
+enum wire_status_code watch_open(struct engine_watches *watches,
+                                 const struct engine_watch_options *options, uint64_t *id);
 bool watch_close(struct engine_watches *watches, uint64_t id);
 void watch_tick(struct engine_watches *watches, struct timer *timer);
-void watch_end_all(struct engine_watches *watches, uint16_t status);
+void watch_end_all(struct engine_watches *watches, enum wire_status_code status);
 void watch_ask_again(struct engine_watches *watches); // after fork(): the parent gets the answers
 const char *watch_check_all(const struct engine_watches *watches); // a broken invariant, or NULL
 void feed_take_frame(struct engine_watches *watches, struct engine_request *request,

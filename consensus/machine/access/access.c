@@ -359,7 +359,7 @@ uint16_t access_check_names(const struct machine *m, const struct wire_request *
     struct prefix name = {wire_request_name(request), request->name_length};
     uint32_t needs = operation->needs;
     uint16_t denial = WIRE_MAY_ADMIN;
-    switch ((enum wire_names)operation->names) {
+    switch (operation->names) {
     case WIRE_CLUSTER:
         if (request->op == WIRE_OP_LEASE_GRANT) return check_grant(m, stamp, request->mode);
         return needs == 0 ? 0 : missing_for_cluster(m, stamp, needs);

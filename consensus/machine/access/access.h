@@ -131,8 +131,9 @@ static inline void access_note_use(struct machine *m, const struct lease *lease)
     if (lease->owner != 0 && lease->owner != m->owner) m->foreign = lease->id;
 }
 // How a command finds a lease that it names. Otherwise like lease_check().
-static inline uint16_t access_use_lease(struct machine *m, uint64_t id, uint32_t *slot) {
-    uint16_t status = lease_check(m, id, m->head.time_ns, slot);
+static inline enum wire_status_code access_use_lease(struct machine *m, uint64_t id,
+                                                     uint32_t *slot) {
+    enum wire_status_code status = lease_check(m, id, m->head.time_ns, slot);
     if (status == WIRE_OK) access_note_use(m, lease_at(m, *slot));
     return status;
 }

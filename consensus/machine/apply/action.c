@@ -164,9 +164,9 @@ static bool deletes_nothing(const struct key_change *change) {
 }
 
 // The rules for shared keys depend on the key that is there. `key` may be NULL.
-static uint16_t check_internal(struct machine *m, const struct commit *commit,
-                               const struct wire_step *step, const struct key *key,
-                               struct key_room *room, uint16_t *detail) {
+static enum wire_status_code check_internal(struct machine *m, const struct commit *commit,
+                                            const struct wire_step *step, const struct key *key,
+                                            struct key_room *room, uint16_t *detail) {
     if (key != NULL && (*detail = step_denial(m, commit, step, key)) != 0) return WIRE_DENIED;
     bool gains = step->kind != WIRE_ACTION_DELETE && (key == NULL || key->owner != m->owner);
     if (!gains || !shared_exceeds(m, commit->stamp, WIRE_QUOTA_KEYS, ++room->internal))
@@ -176,8 +176,9 @@ static uint16_t check_internal(struct machine *m, const struct commit *commit,
 }
 
 // Returns the status, and sets *detail.
-static uint16_t plan_change(struct machine *m, const struct commit *commit,
-                            struct commit_step *action, struct key_room *room, uint16_t *detail) {
+static enum wire_status_code plan_change(struct machine *m, const struct commit *commit,
+                                         struct commit_step *action, struct key_room *room,
+                                         uint16_t *detail) {
     static const uint8_t ops[WIRE_STEP_KINDS] = {[WIRE_ACTION_PUT] = WIRE_OP_PUT,
                                                  [WIRE_ACTION_DELETE] = WIRE_OP_DELETE,
                                                  [WIRE_ACTION_ADD] = WIRE_OP_ADD};
@@ -199,7 +200,7 @@ static uint16_t plan_change(struct machine *m, const struct commit *commit,
     if (deletes_nothing(change)) return WIRE_OK;
     if (slot != 0) pool_prefetch(&m->pools[TABLE_PIECE], key_at(m, slot)->value);
     if (slot == 0 && step->flags & WIRE_STEP_KEEP_VALUE) return WIRE_NOT_FOUND;
-    uint16_t status = WIRE_OK;
+    enum wire_status_code status = WIRE_OK;
     if (step->flags & WIRE_STEP_INTERNAL)
         status = check_internal(m, commit, step, slot != 0 ? key_at(m, slot) : NULL, room, detail);
     if (status != WIRE_OK) return status;

@@ -21,9 +21,9 @@
 
 // condition.c
 struct condition {
-    uint8_t what;     // enum wire_compare_what
-    uint8_t relation; // enum wire_relation
-    uint8_t space;    // of a key
+    enum wire_compare_what what;
+    enum wire_relation relation;
+    uint8_t space; // of a key
     uint8_t name_length;
     uint32_t value_length;
     const uint8_t *name; // followed by the value

@@ -75,8 +75,8 @@ static bool add_uploaded_steps(struct machine *m, struct commit *commit,
 // ---------------------------------------------------------------- guards
 
 // *guarded counts the keys of the commit's ranges.
-static uint16_t check_range(const struct machine *m, const struct wire_step *guard,
-                            uint32_t *guarded) {
+static enum wire_status_code check_range(const struct machine *m, const struct wire_step *guard,
+                                         uint32_t *guarded) {
     struct tree_span span = step_span(m, guard);
     struct tree_walk walk;
     if (span.keys != guard->amount) return WIRE_CONFLICT;

@@ -8,8 +8,8 @@
 #include "machine/apply/apply.h"
 
 struct txn_step {
-    struct key_change change; // GET: value_length is the length of the value in the result
-    uint16_t status;          // in the result
+    struct key_change change;     // GET: value_length is the length of the value in the result
+    enum wire_status_code status; // in the result
 };
 
 struct txn_plan {
@@ -66,8 +66,8 @@ static void plan_get(const struct machine *m, const struct txn_plan *plan, struc
 
 // Returns WIRE_OK, or the reason why the branch can't be executed. With WIRE_FULL, *full is the
 // table.
-static uint16_t plan_step(const struct machine *m, struct txn_plan *plan, struct key_room *room,
-                          uint16_t *full) {
+static enum wire_status_code plan_step(const struct machine *m, struct txn_plan *plan,
+                                       struct key_room *room, uint16_t *full) {
     struct txn_step *step = &plan->steps[plan->done];
     uint32_t value_length = 0;
     if (step->change.op == WIRE_OP_GET) {

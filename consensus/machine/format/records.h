@@ -18,7 +18,7 @@ struct cached_reply { // to one command of a session
     uint64_t token;
     uint64_t amount;
     uint16_t op; // WIRE_OP_TXN for every reply with a value, also for that of a commit
-    uint16_t status;
+    enum wire_status_code status;
     uint16_t detail;
     uint16_t value_length;
     uint32_t value;   // TXN: first piece of its results; DECIDE at level 0: slot of the decision
@@ -90,7 +90,7 @@ struct claim {
     uint32_t priority;               // of a candidate
     uint32_t value;                  // of a candidate: first piece
     uint16_t value_length;
-    uint8_t mode;       // enum wire_mode
+    enum wire_mode mode;
     uint8_t name_index; // of its name in an ACQUIRE_ALL, whose claims share their id; else 0
     uint8_t together;   // how many claims of an ACQUIRE_ALL wait together; 0: this one waits alone,
                         // or holds
@@ -111,7 +111,7 @@ static_assert(sizeof(struct piece) == 64, "one cache line, no padding");
 struct label {
     uint32_t hash; // of space and name
     uint32_t more; // first piece of the end; 0: the whole name is here
-    uint8_t space; // enum wire_space
+    enum wire_space space;
     uint8_t length;
     uint8_t bytes[LABEL_INLINE];
 };
@@ -127,14 +127,14 @@ struct lock {
     uint32_t holders;
     uint32_t first_waiter, last_waiter; // the queue, a list of claims
     uint32_t waiters;
-    uint16_t limit;        // total permits of a semaphore; else 0
-    uint8_t policy;        // enum wire_policy, of an election
-    uint8_t has_listeners; // 0: all holders that listen are recalled
+    uint16_t limit;          // total permits of a semaphore; else 0
+    enum wire_policy policy; // of an election
+    uint8_t has_listeners;   // 0: all holders that listen are recalled
     struct label label;
 };
 static_assert(sizeof(struct lock) == 80, "no padding");
 
-enum upload_stage {
+enum upload_stage : uint16_t {
     UPLOAD_OPEN,  // parts can arrive, and a commit can use it
     UPLOAD_BOUND, // the upload is the value of a key
     UPLOAD_ENDED, // the upload's parts are being freed
@@ -143,7 +143,7 @@ struct upload_head {
     uint16_t present; // parts
     uint16_t freed;   // no part has a lower number
     uint16_t kind;    // WIRE_UPLOAD_VALUE or WIRE_UPLOAD_STEPS
-    uint16_t stage;   // enum upload_stage
+    enum upload_stage stage;
 };
 
 // From level 13 on, `created` of a head can be one of these. No entry with such a low number can

@@ -177,7 +177,8 @@ __attribute__((always_inline)) static inline uint16_t check_found(const struct m
     read_current(m, change);
     if (change->op == WIRE_OP_ADD) return add_to_counter(m, change) ? WIRE_OK : WIRE_MISMATCH;
     if (change->lease != 0) {
-        uint16_t status = lease_check(m, change->lease, m->head.time_ns, &change->lease_slot);
+        enum wire_status_code status =
+            lease_check(m, change->lease, m->head.time_ns, &change->lease_slot);
         if (status != WIRE_OK) return status;
     }
     bool must_be = change->op == WIRE_OP_DELETE || change->mode == WIRE_PUT_REPLACE;
@@ -187,11 +188,11 @@ __attribute__((always_inline)) static inline uint16_t check_found(const struct m
     return change->version == 0 || change->version == change->number ? WIRE_OK : WIRE_CONFLICT;
 }
 
-uint16_t key_check_found(const struct machine *m, struct key_change *change) {
+enum wire_status_code key_check_found(const struct machine *m, struct key_change *change) {
     return check_found(m, change);
 }
 
-uint16_t key_check_change(const struct machine *m, struct key_change *change) {
+enum wire_status_code key_check_change(const struct machine *m, struct key_change *change) {
     change->slot = key_find(m, change->space, change->name, change->name_length);
     return check_found(m, change);
 }

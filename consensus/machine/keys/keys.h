@@ -41,8 +41,10 @@ struct key_room { // what the next changes of an entry can still use
     int64_t more_keys, more_bytes; // that the owner has gained so far
     int64_t uploads, uploaded; // keys and bytes of the owner's uploads that will no longer count
 };
-uint16_t key_check_change(const struct machine *m, struct key_change *change); // the status
-uint16_t key_check_found(const struct machine *m, struct key_change *change);  // if `slot` is set
+enum wire_status_code key_check_change(const struct machine *m,
+                                       struct key_change *change); // the status
+enum wire_status_code key_check_found(const struct machine *m,
+                                      struct key_change *change); // if `slot` is set
 struct key_room key_room(const struct machine *m);
 // Subtracts from `room` what the change needs. Returns 0, or the table that is full.
 uint16_t key_reserve(const struct machine *m, const struct key_change *change,

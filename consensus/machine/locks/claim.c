@@ -38,7 +38,7 @@ bool claim_alive(const struct machine *m, uint32_t slot, uint64_t time_ns) {
     return lease != 0 && lease_alive(m, lease_at(m, lease), time_ns);
 }
 
-uint16_t claim_wait_status(const struct machine *m, uint32_t slot) {
+enum wire_status_code claim_wait_status(const struct machine *m, uint32_t slot) {
     if (!claim_alive(m, slot, m->head.time_ns)) return WIRE_LEASE_EXPIRED;
     return claim_at(m, slot)->until_ns <= m->head.time_ns ? WIRE_WAIT_TIMEOUT : WIRE_OK;
 }
@@ -215,7 +215,7 @@ void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *r
     reply->claim_slot = claim_first_together(m, slot) - 1;
 }
 
-void claim_notify(const struct machine *m, uint32_t slot, uint16_t status) {
+void claim_notify(const struct machine *m, uint32_t slot, enum wire_status_code status) {
     if (m->notice == NULL) return;
     const struct claim *claim = claim_at(m, slot);
     struct machine_notice notice = {

@@ -149,7 +149,7 @@ void lock_take_away(struct machine *m, uint32_t slot, enum wire_what what) {
     lock_drop_holder(m, slot);
 }
 
-void lock_end_waiter(struct machine *m, uint32_t slot, uint16_t status) {
+void lock_end_waiter(struct machine *m, uint32_t slot, enum wire_status_code status) {
     if (claim_at(m, slot)->together != 0) {
         lock_end_together(m, slot, status);
         return;

@@ -70,14 +70,14 @@ void lock_drop_holder(struct machine *m, uint32_t slot); // without a notice to 
 // the next keepalive of its lease, in case the notice is lost.
 void lock_take_away(struct machine *m, uint32_t slot, enum wire_what what);
 // The waiter's client gets `status`.
-void lock_end_waiter(struct machine *m, uint32_t slot, uint16_t status);
+void lock_end_waiter(struct machine *m, uint32_t slot, enum wire_status_code status);
 // Grants the lock to the next waiters that can have it. Deletes the lock if it has no claims left.
 void lock_settle(struct machine *m, uint32_t slot);
 
 // together.c
 // Ends this claim and all that wait together with it. The caller must call lock_settle() for the
 // lock of this claim, which also settles the locks of the others.
-void lock_end_together(struct machine *m, uint32_t slot, uint16_t status);
+void lock_end_together(struct machine *m, uint32_t slot, enum wire_status_code status);
 // Call this for a claim that is the first in its queue and admitted. If the same is true for all
 // claims that wait together with it, they are granted, or end because their wait or lease is over.
 // False: they continue to wait.
@@ -131,7 +131,8 @@ command_fn lock_proclaim;
 command_fn lock_expire_waits;
 // Ends all claims of a lease. Their clients get `status`, see struct wire_event. `session` has
 // asked for that, or is 0.
-void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status, uint64_t session);
+void lock_end_all_of_lease(struct machine *m, uint32_t lease, enum wire_status_code status,
+                           uint64_t session);
 // Warns a holder that another session is about to end its grant, and has named its lease.
 void lock_warn_listener(const struct machine *m, uint32_t holder);
 
@@ -161,7 +162,7 @@ static inline uint32_t claim_new_owner(const struct machine *m, const struct lea
 }
 bool claim_alive(const struct machine *m, uint32_t slot, uint64_t time_ns); // is its lease alive?
 // WIRE_OK, or the reason why this waiter can't get the lock any more.
-uint16_t claim_wait_status(const struct machine *m, uint32_t slot);
+enum wire_status_code claim_wait_status(const struct machine *m, uint32_t slot);
 static inline bool claim_is_indexed(const struct machine *m, const struct claim *claim) {
     return claim->token != claim->id || claim->mode != WIRE_MODE_EXCLUSIVE || claim->lease == 0 ||
            claim->id <= m->restored_number;
@@ -202,7 +203,8 @@ void claim_time_wait(struct machine *m, uint32_t slot); // in the wheel, by its 
 void claim_set_wait(struct machine *m, uint32_t slot, uint64_t wait_ms);
 // Replies with the current state of the claim: OK and the token, or QUEUED and the claim's id.
 void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *reply);
-void claim_notify(const struct machine *m, uint32_t slot, uint16_t status); // sends a notice
+void claim_notify(const struct machine *m, uint32_t slot,
+                  enum wire_status_code status); // sends a notice
 void claim_index(struct machine *m, uint32_t slot);
 
 // invariants.c: what is wrong with this object, or NULL. Its references may be any numbers.

@@ -4,8 +4,8 @@
 
 // Finds the only holder with this token. WIRE_OK, WIRE_NOT_HOLDER, or WIRE_MISMATCH if there are
 // several: holders that were granted by the same entry have the same token.
-static uint16_t find_only_holder(const struct machine *m, uint32_t slot, uint64_t token,
-                                 uint32_t *holder) {
+static enum wire_status_code find_only_holder(const struct machine *m, uint32_t slot,
+                                              uint64_t token, uint32_t *holder) {
     uint32_t at = lock_find_by_token(m, slot, token);
     *holder = 0;
     for (; at != 0 && claim_at(m, at)->token == token; at = claim_at(m, at)->next) {
@@ -17,8 +17,8 @@ static uint16_t find_only_holder(const struct machine *m, uint32_t slot, uint64_
 }
 
 // Finds the holder with this token and, unless `lease` is 0, this lease. Same results.
-static uint16_t find_holder(const struct machine *m, uint32_t slot, uint64_t token, uint64_t lease,
-                            uint32_t *holder) {
+static enum wire_status_code find_holder(const struct machine *m, uint32_t slot, uint64_t token,
+                                         uint64_t lease, uint32_t *holder) {
     const struct lock *lock = lock_at(m, slot);
     if (lock->holders == 1) {
         const struct claim *claim = claim_at(m, lock->first_holder);
@@ -96,7 +96,7 @@ __attribute__((noinline)) static void release_from_other_session(struct machine 
 void lock_release(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length), holder;
-    uint16_t status = WIRE_NOT_HOLDER;
+    enum wire_status_code status = WIRE_NOT_HOLDER;
     if (slot != 0) status = find_holder(m, slot, request->token, request->lease, &holder);
     if (status != WIRE_OK) {
         reply->status = status;
@@ -168,7 +168,8 @@ void lock_force_release(struct machine *m, const struct wire_request *request,
 }
 
 // Most holders of an expired lease are gone, and the others have seen its end on their own clocks.
-static void tell_holder(const struct machine *m, uint32_t slot, uint16_t status, uint64_t session) {
+static void tell_holder(const struct machine *m, uint32_t slot, enum wire_status_code status,
+                        uint64_t session) {
     const struct claim *claim = claim_at(m, slot);
     bool tells = status == WIRE_NO_LEASE ? claim->session != session : claim->flags & CLAIM_LISTENS;
     if (tells && machine_has(m, FEATURE_END_NOTICES)) claim_notify(m, slot, status);
@@ -189,7 +190,8 @@ static void end_holder_of_lease(struct machine *m, uint32_t slot, uint64_t delay
 // Ends the newest claims first. Otherwise, when a lock of this lease becomes free, it could be
 // granted to a claim of the same lease that waits for several locks. Such a claim is newer than the
 // lock. Each claim takes about 100 ns if it is in the CPU's cache.
-void lock_end_all_of_lease(struct machine *m, uint32_t lease, uint16_t status, uint64_t session) {
+void lock_end_all_of_lease(struct machine *m, uint32_t lease, enum wire_status_code status,
+                           uint64_t session) {
     uint32_t slot;
     while ((slot = lease_at(m, lease)->claims) != 0) {
         uint32_t lock = claim_at(m, slot)->lock;

@@ -31,7 +31,7 @@ uint32_t claim_first_together(const struct machine *m, uint32_t slot) {
     return claim->together == 0 || claim->name_index == 0 ? slot : claim_find(m, claim->id, 0);
 }
 
-void lock_end_together(struct machine *m, uint32_t slot, uint16_t status) {
+void lock_end_together(struct machine *m, uint32_t slot, enum wire_status_code status) {
     const struct claim *claim = claim_at(m, slot);
     uint32_t own = claim->lock, count = claim->together;
     uint64_t id = claim->id;

@@ -101,7 +101,7 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
     reply->renewed_more = renewed[1];
 }
 
-void lease_end(struct machine *m, uint32_t slot, uint16_t status, uint64_t session) {
+void lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, uint64_t session) {
     lock_end_all_of_lease(m, slot, status, session);
     key_delete_all_of_lease(m, slot);
     assert(lease_at(m, slot)->claim_count == 0 && lease_at(m, slot)->key_count == 0 &&

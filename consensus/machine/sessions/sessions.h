@@ -46,7 +46,7 @@ command_fn lease_keepalive_many;
 command_fn lease_revoke;
 command_fn lease_expire;
 // `status` and `session` are those of lock_end_all_of_lease().
-void lease_end(struct machine *m, uint32_t slot, uint16_t status, uint64_t session);
+void lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, uint64_t session);
 void lease_index(struct machine *m, uint32_t slot);
 
 // outage.c. An outage is a gap in the log's times. It delays the end of *pausable* leases.

@@ -138,7 +138,8 @@ uint64_t machine_closed_until(const struct machine *m) {
 
 // ---------------------------------------------------------------- leases and pages
 
-uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot) {
+enum wire_status_code lease_check(const struct machine *m, uint64_t id, uint64_t time_ns,
+                                  uint32_t *slot) {
     *slot = lease_find(m, id);
     if (*slot == 0) return WIRE_NO_LEASE;
     return lease_alive(m, lease_at(m, *slot), time_ns) ? WIRE_OK : WIRE_LEASE_EXPIRED;

@@ -119,9 +119,9 @@ struct key_change {
     uint16_t op;       // WIRE_OP_PUT, DELETE or ADD
     uint16_t value_length;
     uint8_t name_length;
-    uint8_t mode;  // enum wire_put
-    uint8_t space; // enum wire_space
-    uint8_t form;  // WIRE_FORM_*. The caller has bound the upload of a large value
+    enum wire_put mode;
+    enum wire_space space;
+    uint8_t form; // WIRE_FORM_*. The caller has bound the upload of a large value
     uint16_t owner;
     uint32_t large_length;
     uint64_t deadline_ns;
@@ -345,7 +345,8 @@ static inline bool lease_alive(const struct machine *m, const struct lease *leas
     return lease->deadline_ns > time_ns || lease_is_pausable(m, lease);
 }
 // Finds a lease that is alive. WIRE_OK with *slot, WIRE_NO_LEASE or WIRE_LEASE_EXPIRED.
-uint16_t lease_check(const struct machine *m, uint64_t id, uint64_t time_ns, uint32_t *slot);
+enum wire_status_code lease_check(const struct machine *m, uint64_t id, uint64_t time_ns,
+                                  uint32_t *slot);
 // The next page begins at a slot, and slots differ between nodes. So the number of a page also
 // contains the term, and is only valid while the same node leads. Returns the slot, or 0 if the page
 // is not valid.

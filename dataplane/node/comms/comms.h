@@ -158,7 +158,7 @@ void comms_send_reply(struct comms *comms, uint64_t endpoint, const struct machi
                       uint64_t index, const void *value, uint32_t bytes);
 // Replies with this status, and without a result. NOT_LEADER tells the client who leads.
 void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_request *request,
-                  uint16_t status);
+                  enum wire_status_code status);
 uint32_t comms_free_packets(const struct comms *comms);
 // Closes all frames and hands them to the port stage.
 void comms_flush(struct comms *comms);

@@ -120,7 +120,7 @@ struct packet *comms_packet_for(struct comms *comms, uint64_t endpoint) {
 // ---------------------------------------------------------------- to clients
 
 void comms_refuse(struct comms *comms, uint64_t endpoint, const struct wire_request *request,
-                  uint16_t status) {
+                  enum wire_status_code status) {
     struct wire_reply *reply = comms_new_message(comms, endpoint, WIRE_REPLY, 0, sizeof *reply);
     if (reply == NULL) return;
     core_count(comms->core, CONSENSUS_COUNT_REPLIES, 1);

@@ -100,7 +100,7 @@ static void address_refusals(struct packet *refusals, const struct packet *asked
 // Replies to the requests of a frame with this status, removes them from it, and returns their number.
 // With BUSY, some may be spared. A reply is never longer than its request.
 static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
-                               uint16_t status, struct account *account) {
+                               enum wire_status_code status, struct account *account) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
     struct wire_writer writer;
     uint32_t offset = 0, requests = 0;
@@ -129,7 +129,7 @@ static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct
 }
 
 static uint32_t refuse_requests(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
-                                uint16_t status, struct account *account) {
+                                enum wire_status_code status, struct account *account) {
     uint32_t requests = write_refusals(stage, now_ns, packet, status, account);
     if (requests > 0) send_packets(stage, now_ns, &stage->busy, 1);
     return requests;

@@ -4,7 +4,7 @@
 #define TIMEOUT_MIN_NS (50 * MS_NS)
 
 void service_refuse(struct service *service, uint64_t endpoint, const struct wire_request *request,
-                    uint16_t status, enum consensus_counter counter) {
+                    enum wire_status_code status, enum consensus_counter counter) {
     core_count(service->core, counter, 1);
     comms_refuse(service->comms, endpoint, request, status);
 }

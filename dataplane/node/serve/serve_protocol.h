@@ -74,7 +74,7 @@ static inline struct wire_head *packet_next_message(struct packet *packet, uint3
 void service_on_message(struct service *service, struct wire_head *head, uint64_t endpoint,
                         const struct caller_stamp *caller);
 void service_refuse(struct service *service, uint64_t endpoint, const struct wire_request *request,
-                    uint16_t status, enum consensus_counter counter);
+                    enum wire_status_code status, enum consensus_counter counter);
 // For WIRE_BY_NODE and WIRE_BY_NODE_FOR_ALL, except WIRE_OP_TRACES.
 void service_answer_locally(struct service *service, uint64_t endpoint,
                             const struct wire_request *request);

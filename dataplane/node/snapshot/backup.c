@@ -23,7 +23,7 @@ uint32_t snapshots_backup_age_s(const struct snapshots *snapshots) {
 }
 
 void snapshot_backup_answer(struct snapshots *snapshots, const struct backup_question *question,
-                            uint16_t status, const void *value, uint32_t bytes) {
+                            enum wire_status_code status, const void *value, uint32_t bytes) {
     const struct machine_reply reply = {.sequence = question->sequence,
                                         .op = question->op,
                                         .status = status,
@@ -36,7 +36,7 @@ void snapshot_backup_answer(struct snapshots *snapshots, const struct backup_que
 }
 
 static void answer(struct snapshots *snapshots, const struct backup_question *question,
-                   uint16_t status) {
+                   enum wire_status_code status) {
     struct snapshot_backup *backup = &snapshots->backup;
     uint64_t at = status == WIRE_OK ? question->offset - backup->block_offset : 0;
     uint32_t bytes =
@@ -51,7 +51,7 @@ static bool block_covers(const struct snapshot_backup *backup, uint64_t offset) 
     return offset >= backup->block_offset && offset - backup->block_offset < backup->block_bytes;
 }
 
-static void refuse_waiting(struct snapshots *snapshots, uint16_t status) {
+static void refuse_waiting(struct snapshots *snapshots, enum wire_status_code status) {
     struct snapshot_backup *backup = &snapshots->backup;
     for (uint32_t i = 0; i < backup->waiting_count; i++)
         answer(snapshots, &backup->waiting[i], status);

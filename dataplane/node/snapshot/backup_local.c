@@ -42,7 +42,8 @@ static bool measure_log(struct snapshots *snapshots) {
     return log->last >= last;
 }
 
-static uint16_t open_streams(struct snapshots *snapshots, struct wire_local_head *head) {
+static enum wire_status_code open_streams(struct snapshots *snapshots,
+                                          struct wire_local_head *head) {
     struct snapshot_backup *backup = &snapshots->backup;
     if (snapshots->core->restoring) return WIRE_BUSY;
     if (snapshots->newest.index + 1 < replica_first(&snapshots->core->replica)) {
@@ -116,9 +117,9 @@ bool snapshot_backup_locally(struct snapshots *snapshots, const struct backup_qu
         .last_term = max_u64(replica_term_at(replica, last), snapshots->newest.term),
         .last_index = last};
     bool begins = request->mode == WIRE_LOCAL_BEGIN;
-    uint16_t status = last == 0 ? WIRE_NOT_FOUND
-                      : begins  ? open_streams(snapshots, &head)
-                                : WIRE_OK;
+    enum wire_status_code status = last == 0 ? WIRE_NOT_FOUND
+                                   : begins  ? open_streams(snapshots, &head)
+                                             : WIRE_OK;
     snapshot_backup_answer(snapshots, question, status, &head, status == WIRE_OK ? sizeof head : 0);
     return begins && status == WIRE_OK;
 }

@@ -23,7 +23,7 @@ void snapshot_scrub_begin(struct snapshots *snapshots);
 
 // Answers a question with these bytes, or refuses it with `status`.
 void snapshot_backup_answer(struct snapshots *snapshots, const struct backup_question *question,
-                            uint16_t status, const void *value, uint32_t bytes);
+                            enum wire_status_code status, const void *value, uint32_t bytes);
 void snapshot_backup_open_stream(struct snapshots *snapshots); // of the newest snapshot
 void snapshot_backup_ask(struct snapshots *snapshots, const struct backup_question *question,
                          uint64_t stream); // for a piece of that stream

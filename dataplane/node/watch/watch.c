@@ -192,7 +192,7 @@ static void complete_frame(const struct watches *watches, bool leads, struct wat
     if (!endpoint_is_channel(answer->endpoint)) frame->proof = proof_for(watches, answer->endpoint);
 }
 
-static enum consensus_counter counter_of(uint16_t status) {
+static enum consensus_counter counter_of(enum wire_status_code status) {
     switch (status) {
     case WIRE_COMPACTED:
         return CONSENSUS_COUNT_WATCHES_COMPACTED;

@@ -86,8 +86,8 @@ struct watch_answer {
     uint64_t endpoint;
     uint64_t sequence;
     uint16_t op;
-    uint16_t status; // WIRE_OK, WIRE_COMPACTED, WIRE_BUSY, or for WATCH WIRE_TOO_LARGE
-    uint16_t bytes;  // of the value. With FEED it begins with a wire_feed's place and flags
+    enum wire_status_code status; // WIRE_OK, WIRE_COMPACTED, WIRE_BUSY, or for WATCH WIRE_TOO_LARGE
+    uint16_t bytes; // of the value. With FEED it begins with a wire_feed's place and flags
     struct journal_place next; // where the client asks from next
     _Alignas(8) uint8_t value[WIRE_ANSWER_MAX];
 };

@@ -17,7 +17,7 @@ bool consul_advance(struct request_pipeline *pipeline, uint64_t now_ns) {
     return true;
 }
 
-static void on_wait(void *context, uint16_t status) {
+static void on_wait(void *context, enum wire_status_code status) {
     struct consul_call *call = context;
     if (status == WIRE_OK)
         call->step(call);
@@ -124,7 +124,7 @@ void consul_refuse(struct consul_call *call, int status, const char *format, ...
 }
 
 // Clients look for the first words of these texts.
-void consul_fail(struct consul_call *call, uint16_t status) {
+void consul_fail(struct consul_call *call, enum wire_status_code status) {
     bool has_leader =
         keyspace_has_leader(call->consul->keyspace) && !consul_has_lost_cluster(call->consul);
     if (status == WIRE_DENIED)

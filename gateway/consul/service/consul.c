@@ -14,7 +14,7 @@ bool consul_has_lost_cluster(const struct consul *consul) {
     return keyspace_now_ns(consul->keyspace) > consul->fresh_ns + LOST_NS;
 }
 
-static void on_probe(void *context, uint16_t status) {
+static void on_probe(void *context, enum wire_status_code status) {
     struct consul *consul = context;
     if (status == WIRE_OK) consul->fresh_ns = consul->probe_ns;
     consul->probe_ns = 0;

@@ -155,7 +155,7 @@ static void forget_walk(struct consul_listing *listing) {
 
 // With an index, it has only looked for a change. The pin keeps no earlier deletion, so what
 // the mirror has forgotten by the end of the walk counts.
-static void end_listing(struct consul_listing *listing, uint16_t status) {
+static void end_listing(struct consul_listing *listing, enum wire_status_code status) {
     struct consul_query *query = listing->query;
     struct mirror *mirror = query->call.consul->keyspace->mirror;
     mirror_unpin(mirror, &listing->pin);
@@ -183,9 +183,10 @@ static void become_heavy(struct consul_listing *listing) {
 static bool list_slice(struct mirror_task *mirror_task, struct slice *slice) {
     struct consul_listing *listing = (struct consul_listing *)mirror_task;
     const struct consul_query *query = listing->query;
-    uint16_t status = rpc_is_abandoned(query->call.rpc)
-                          ? ENGINE_CLOSED
-                          : mirror_check(layout_of(query)->mirror, listing->state.generation);
+    enum wire_status_code status =
+        rpc_is_abandoned(query->call.rpc)
+            ? ENGINE_CLOSED
+            : mirror_check(layout_of(query)->mirror, listing->state.generation);
     if (listing->walk.mirror == NULL)
         listing->walk = walk_begin(layout_of(query)->mirror, query->range);
     for (const struct mirror_key *key;

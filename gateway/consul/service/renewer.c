@@ -35,7 +35,8 @@ void consul_keep(struct consul *consul, struct upstream *upstream, int64_t numbe
 }
 
 // The gateway can get new credentials, but a user that the cluster refuses cannot.
-static void on_renewal(void *context, uint16_t status, int64_t number, uint64_t ttl_ms) {
+static void on_renewal(void *context, enum wire_status_code status, int64_t number,
+                       uint64_t ttl_ms) {
     struct consul_kept *kept = context;
     bool is_user_gone = upstream_is_shut_out(kept->upstream);
     uint64_t now_ns = upstream_now_ns(kept->upstream), gap_ns = now_ns - kept->answered_ns;

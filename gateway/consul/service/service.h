@@ -111,7 +111,8 @@ void consul_reply(struct consul_call *call, struct rest_response *response);
 void consul_reply_json(struct consul_call *call, const char *text);
 G_GNUC_PRINTF(3, 4)
 void consul_refuse(struct consul_call *call, int status, const char *format, ...);
-void consul_fail(struct consul_call *call, uint16_t status); // of the cluster or the engine
+void consul_fail(struct consul_call *call,
+                 enum wire_status_code status); // of the cluster or the engine
 void consul_refuse_size(struct consul *consul, struct rpc_call *rpc,
                         uint64_t bytes); // also finishes the rpc
 

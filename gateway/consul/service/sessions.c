@@ -34,7 +34,7 @@ static void clear(struct consul_call *call) {
 
 // ---------------------------------------------------------------- creating
 
-static void on_grant(void *context, uint16_t status, int64_t number, uint64_t ttl_ms) {
+static void on_grant(void *context, enum wire_status_code status, int64_t number, uint64_t ttl_ms) {
     struct consul_session_call *asked = context;
     struct consul_call *call = &asked->call;
     char id[CONSUL_ID_BYTES];
@@ -122,7 +122,8 @@ static enum finding find(struct consul_session_call *asked, struct consul_sessio
 
 // ---------------------------------------------------------------- renewing
 
-static void on_renewal(void *context, uint16_t status, int64_t number, uint64_t ttl_ms) {
+static void on_renewal(void *context, enum wire_status_code status, int64_t number,
+                       uint64_t ttl_ms) {
     struct consul_session_call *asked = context;
     struct rest_response response = {200, CONSUL_JSON_TYPE, .body = asked->out};
     if (lease_is_gone(status)) {
@@ -180,7 +181,7 @@ static void await_sweep(struct consul_call *call) {
     consul_await_session(call, asked->id.number);
 }
 
-static void on_revocation(void *call, uint16_t status, int64_t number,
+static void on_revocation(void *call, enum wire_status_code status, int64_t number,
                           const struct engine_result *result) {
     metrics[COUNT_CONSUL_DESTROYED] += status == WIRE_OK;
     if (status == WIRE_OK || lease_is_gone(status))

@@ -201,7 +201,7 @@ static void plan_sweep(struct job *job) {
 }
 
 // One entry may be to blame, so the next commits have fewer.
-static void back_off(struct consul_sweeper *sweeper, guint names, uint16_t status) {
+static void back_off(struct consul_sweeper *sweeper, guint names, enum wire_status_code status) {
     metrics[COUNT_CONSUL_SWEEPS_FAILED]++;
     sweeper->most = MAX(names / 2, 1);
     if (names > 1) return;
@@ -224,7 +224,7 @@ static void warn_of_denial(struct consul_sweeper *sweeper) {
              "for its own quotas. Add it to [security] gateways on all nodes");
 }
 
-static void finish_sweep(struct job *job, uint16_t status) {
+static void finish_sweep(struct job *job, enum wire_status_code status) {
     g_autofree struct consul_sweep *sweep = (struct consul_sweep *)job;
     g_autoptr(GPtrArray) names = sweep->names;
     struct consul_sweeper *sweeper = sweep->sweeper;

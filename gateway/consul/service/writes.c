@@ -134,7 +134,7 @@ static void answer(struct batch *batch, struct batch_member *member) {
 }
 
 static void fail(struct batch *batch, struct batch_member *member, enum batch_fate fate,
-                 uint16_t status) {
+                 enum wire_status_code status) {
     struct consul_write *write = write_of(member);
     if (fate == BATCH_REPEATED)
         pipeline_resume(member->pipeline);

@@ -67,7 +67,7 @@ static void tell_opened(struct cluster *cluster) {
     cluster->was_ready = true;
 }
 
-static void tell_failure(struct cluster *cluster, uint16_t status) {
+static void tell_failure(struct cluster *cluster, enum wire_status_code status) {
     const char *problem = conclave_problem(upstream_handle(cluster->keyspace.own));
     bool lacks_level = cluster_lacks_level(cluster);
     // A new cluster reaches its level a moment after its first election.
@@ -91,7 +91,7 @@ static void update_gauges(struct cluster *cluster) {
     metrics[GAUGE_CREDENTIALS_REFUSED] = cluster_credentials(cluster) != CREDENTIALS_GOOD;
 }
 
-static void tell(void *context, enum syncer_news news, uint16_t status) {
+static void tell(void *context, enum syncer_news news, enum wire_status_code status) {
     static const char *const reasons[] = {
         [SYNCER_BEHIND] = "the nodes no longer have the events that it lacks. If that happens "
                           "often, raise their [limits] history",

@@ -33,7 +33,7 @@ struct cluster {
 
 // credentials.c
 void credentials_tick(struct cluster *cluster);
-void credentials_note_failure(struct cluster *cluster, uint16_t status);
+void credentials_note_failure(struct cluster *cluster, enum wire_status_code status);
 
 // handles.c
 void handles_flush(struct cluster *cluster);

@@ -44,7 +44,7 @@ void credentials_tick(struct cluster *cluster) {
     read_file(cluster);
 }
 
-void credentials_note_failure(struct cluster *cluster, uint16_t status) {
+void credentials_note_failure(struct cluster *cluster, enum wire_status_code status) {
     cluster->credentials.was_refused = status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED;
 }
 

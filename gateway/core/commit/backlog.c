@@ -37,11 +37,11 @@ static void *copy(uint8_t **next, const void *bytes, size_t length) {
     return place;
 }
 
-uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call,
-                      engine_done_fn done, void *context) {
+enum wire_status_code backlog_call(struct upstream *upstream, const struct engine_call *call,
+                                   engine_done_fn done, void *context) {
     bool comes_first = call->urgent || call->op == WIRE_OP_BARRIER || call->op == WIRE_OP_RIGHTS;
     if (comes_first || upstream->backlog.length == 0) {
-        uint16_t status =
+        enum wire_status_code status =
             engine_start(upstream->engine, upstream_now_ns(upstream), call, done, context);
         if (status != ENGINE_LIMIT) return status;
     }
@@ -57,13 +57,13 @@ uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call,
     return WIRE_OK;
 }
 
-uint16_t backlog_transact(struct upstream *upstream, const struct conclave_step *steps,
-                          size_t count, const struct engine_task *task) {
+enum wire_status_code backlog_transact(struct upstream *upstream, const struct conclave_step *steps,
+                                       size_t count, const struct engine_task *task) {
     const struct engine_transaction transaction = {
         .steps = steps, .count = count, .needs_no_results = true};
     upstream->wake(upstream);
     if (upstream->backlog.length == 0) {
-        uint16_t status =
+        enum wire_status_code status =
             engine_transact(upstream->engine, upstream_now_ns(upstream), &transaction, task);
         if (status != ENGINE_LIMIT) return status;
     }
@@ -88,7 +88,7 @@ uint16_t backlog_transact(struct upstream *upstream, const struct conclave_step 
 
 // ---------------------------------------------------------------- starting
 
-static uint16_t start(struct upstream *upstream, const struct waiting *waiting) {
+static enum wire_status_code start(struct upstream *upstream, const struct waiting *waiting) {
     uint64_t now_ns = upstream_now_ns(upstream);
     if (now_ns >= waiting->deadline_ns) {
         metrics[COUNT_BACKLOG_REFUSALS]++;
@@ -100,7 +100,7 @@ static uint16_t start(struct upstream *upstream, const struct waiting *waiting) 
                         waiting->task.context);
 }
 
-static void fail(const struct waiting *waiting, uint16_t status) {
+static void fail(const struct waiting *waiting, enum wire_status_code status) {
     struct conclave_result result = {.status = (enum conclave_status)status,
                                      .step = CONCLAVE_NO_STEP};
     if (waiting->is_transaction)
@@ -112,7 +112,7 @@ static void fail(const struct waiting *waiting, uint16_t status) {
 
 void backlog_flush(struct upstream *upstream) {
     for (struct waiting *waiting; (waiting = g_queue_peek_head(&upstream->backlog)) != NULL;) {
-        uint16_t status = start(upstream, waiting);
+        enum wire_status_code status = start(upstream, waiting);
         if (status == ENGINE_LIMIT) return;
         g_queue_unlink(&upstream->backlog, &waiting->node);
         metrics[GAUGE_BACKLOG]--;

@@ -12,11 +12,11 @@
 #define BACKLOG_MAX 65536u // of one upstream
 
 // Like engine_start(). ENGINE_LIMIT: the backlog is full.
-uint16_t backlog_call(struct upstream *upstream, const struct engine_call *call,
-                      engine_done_fn done, void *context);
+enum wire_status_code backlog_call(struct upstream *upstream, const struct engine_call *call,
+                                   engine_done_fn done, void *context);
 // The same for engine_transact(), without results. This also wakes the upstream.
-uint16_t backlog_transact(struct upstream *upstream, const struct conclave_step *steps,
-                          size_t count, const struct engine_task *task);
+enum wire_status_code backlog_transact(struct upstream *upstream, const struct conclave_step *steps,
+                                       size_t count, const struct engine_task *task);
 // Starts the requests that now fit, and may run callbacks. After engine_close(), all requests end.
 void backlog_flush(struct upstream *upstream);
 

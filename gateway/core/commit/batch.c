@@ -233,7 +233,7 @@ static void make_plan(struct job *job) {
 
 // ---------------------------------------------------------------- the end
 
-static void fail(struct batch *batch, struct batch_member *member, uint16_t status) {
+static void fail(struct batch *batch, struct batch_member *member, enum wire_status_code status) {
     enum batch_fate fate = BATCH_REFUSED;
     if (status == WIRE_UNKNOWN || status == ENGINE_CLOSED || batch->job.committed)
         fate = BATCH_UNKNOWN;
@@ -246,7 +246,7 @@ static void fail(struct batch *batch, struct batch_member *member, uint16_t stat
     hooks_of(batch)->fail(batch, member, fate, status);
 }
 
-static void free_batch(void *context, uint16_t status) {
+static void free_batch(void *context, enum wire_status_code status) {
     struct batch *batch = context;
     release_keys(batch);
     while (batch->waiting.length > 0) pipeline_resume(batch->waiting.head->data);
@@ -254,7 +254,7 @@ static void free_batch(void *context, uint16_t status) {
     g_free(batch);
 }
 
-static void finish(struct job *job, uint16_t status) {
+static void finish(struct job *job, enum wire_status_code status) {
     struct batch *batch = (struct batch *)job;
     const struct keyspace *keyspace = batch->batcher->keyspace;
     for (guint i = 0; i < batch->members->len; i++)

@@ -102,7 +102,7 @@ struct batch_hooks {
     // These end a batch. They take the requests that are done from the pipeline, and resume it.
     void (*answer)(struct batch *batch, struct batch_member *member);
     void (*fail)(struct batch *batch, struct batch_member *member, enum batch_fate fate,
-                 uint16_t status);
+                 enum wire_status_code status);
     void (*end_without_queue)(struct batch *batch); // last, for a batch that has no batch queue
 };
 

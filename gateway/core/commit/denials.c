@@ -39,7 +39,7 @@ static void log_here(struct upstream *upstream, const struct denial *denial) {
 
 // ---------------------------------------------------------------- the cluster's log
 
-static void finish(struct report *report, uint16_t status) {
+static void finish(struct report *report, enum wire_status_code status) {
     if (status != WIRE_DENIED) log_here(report->upstream, &report->denial);
     g_free(report->task);
     g_free(report);
@@ -50,10 +50,10 @@ static void on_read(void *report, const struct engine_result *result) {
 }
 
 static void on_commit(void *report, struct conclave_result *result, uint16_t detail) {
-    finish(report, (uint16_t)result->status);
+    finish(report, (enum wire_status_code)result->status);
 }
 
-static uint16_t ask_to_read(struct report *report) {
+static enum wire_status_code ask_to_read(struct report *report) {
     const struct engine_call call = {.op = WIRE_OP_GET,
                                      .mode = WIRE_SPACE_KEY,
                                      .name = (const char *)report->denial.name.data,
@@ -63,7 +63,7 @@ static uint16_t ask_to_read(struct report *report) {
 
 // The user may have just got the permission. So there is a condition, which everybody may ask for
 // and which never holds.
-static uint16_t ask_to_write(struct report *report) {
+static enum wire_status_code ask_to_write(struct report *report) {
     static const uint8_t shared[] = {WIRE_INTERNAL_SHARED};
     const struct conclave_step steps[] = {{.kind = CONCLAVE_IF_MODIFIED,
                                            .flags = CONCLAVE_STEP_INTERNAL,
@@ -88,7 +88,8 @@ void denials_report(struct upstream *upstream, const struct denial *denial) {
     }
     struct report *report = g_new(struct report, 1);
     *report = (struct report){upstream, *denial};
-    uint16_t status = (denial->permission == WIRE_MAY_READ ? ask_to_read : ask_to_write)(report);
+    enum wire_status_code status =
+        (denial->permission == WIRE_MAY_READ ? ask_to_read : ask_to_write)(report);
     if (status != WIRE_OK) finish(report, status);
 }
 

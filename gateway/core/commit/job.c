@@ -160,7 +160,7 @@ static bool take_queues_and_room(struct job *job) {
 
 // ---------------------------------------------------------------- steps
 
-static void finish(struct job *job, uint16_t status) {
+static void finish(struct job *job, enum wire_status_code status) {
     const struct job_room room = room_of(job);
     uint64_t upload_bytes = job->upload_bytes;
     mirror_unpin(mirror_of(job), &job->pin); // nothing is forgotten during `done`
@@ -172,7 +172,7 @@ static void finish(struct job *job, uint16_t status) {
     if (upload_bytes != 0) pass_room(room, upload_bytes);
 }
 
-static void attempt_after_wait(void *context, uint16_t status) {
+static void attempt_after_wait(void *context, enum wire_status_code status) {
     if (status == WIRE_OK)
         attempt(context);
     else
@@ -204,7 +204,7 @@ static bool may_follow_restore(const struct job *job) {
     return job->after > job->plan.revision + LEAP;
 }
 
-static void finish_with_view(void *context, uint16_t status) {
+static void finish_with_view(void *context, enum wire_status_code status) {
     struct job *job = context;
     if (status == WIRE_OK && mirror_state(mirror_of(job))->generation != job->generation)
         status = WIRE_COMPACTED;
@@ -248,7 +248,7 @@ static void on_guard_failed(struct job *job, const struct conclave_result *resul
 
 static void on_commit_done(void *context, struct conclave_result *result, uint16_t detail) {
     struct job *job = context;
-    uint16_t status = (uint16_t)result->status;
+    enum wire_status_code status = (enum wire_status_code)result->status;
     bool no_lease = status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED;
     if (status == WIRE_OK && result->succeeded) {
         on_committed(job, result);
@@ -270,7 +270,7 @@ static void on_commit_done(void *context, struct conclave_result *result, uint16
 }
 
 // Each part of an upload counts as a request, as it does at a node.
-static uint16_t send_plan(struct job *job) {
+static enum wire_status_code send_plan(struct job *job) {
     const GArray *steps = job->plan.steps;
     if (share_is_paced(job->upstream->share))
         share_charge(job->upstream->share,
@@ -290,9 +290,9 @@ static void commit(struct job *job) {
     uint64_t now_ns = upstream_now_ns(upstream);
     if (job->deadline_ns == 0) job->deadline_ns = now_ns + upstream->keyspace->timeout_ns;
     job->contender.deadline_ns = job->deadline_ns;
-    uint16_t status = now_ns >= job->deadline_ns ? ENGINE_TIMEOUT
-                      : !fits(job)               ? WIRE_TOO_LARGE
-                                                 : WIRE_OK;
+    enum wire_status_code status = now_ns >= job->deadline_ns ? ENGINE_TIMEOUT
+                                   : !fits(job)               ? WIRE_TOO_LARGE
+                                                              : WIRE_OK;
     if (status == WIRE_OK && !take_queues_and_room(job)) return;
     if (status == WIRE_OK) status = send_plan(job);
     count(job, status == WIRE_OK ? COUNT_COMMITS : COUNT_COMMITS_REFUSED);
@@ -317,7 +317,7 @@ static void use_plan(struct job *job) { // commits it, ends a read, or waits for
 
 static bool plan_slice(struct mirror_task *mirror_task, struct slice *slice) {
     struct job *job = OBJECT_OF(mirror_task, job, mirror_task);
-    uint16_t status = mirror_check(mirror_of(job), job->generation);
+    enum wire_status_code status = mirror_check(mirror_of(job), job->generation);
     if (status == WIRE_OK && !job->continue_plan(job, slice)) {
         mirror_pin(mirror_of(job), &job->pin, job_oldest(job));
         return true;
@@ -333,7 +333,8 @@ static void attempt(struct job *job) { // plans anew, at the mirror's newest rev
     struct mirror *mirror = mirror_of(job);
     const struct mirror_state *state = mirror_state(mirror);
     if (job->generation == 0) job->generation = state->generation;
-    uint16_t status = state->open ? mirror_check(mirror, job->generation) : WIRE_COMPACTED;
+    enum wire_status_code status =
+        state->open ? mirror_check(mirror, job->generation) : WIRE_COMPACTED;
     if (status != WIRE_OK) {
         finish(job, status);
         return;

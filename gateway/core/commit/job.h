@@ -27,7 +27,7 @@ struct job { // the caller's memory until `done`. Start with zeros
     // WIRE_OK, also if the last plan had no actions. Otherwise the cluster's or the engine's
     // status, or WIRE_COMPACTED if the mirror was reset. After a failure with `committed`, or with
     // WIRE_UNKNOWN, the plan may have run.
-    void (*done)(struct job *job, uint16_t status);
+    void (*done)(struct job *job, enum wire_status_code status);
     // May be NULL. Otherwise make_plan() only begins, and this is called in slices until it returns
     // true. The revisions `before` and `oldest` stay pinned meanwhile.
     bool (*continue_plan)(struct job *job, struct slice *slice);
@@ -71,7 +71,7 @@ static inline uint64_t job_oldest(const struct job *job) {
 
 // One request or reservation may be to blame for these refusals, and must not fail the rest of the
 // job.
-static inline bool job_part_may_cause(uint16_t status) {
+static inline bool job_part_may_cause(enum wire_status_code status) {
     return status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_TOO_LARGE;
 }
 

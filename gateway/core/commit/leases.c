@@ -58,7 +58,7 @@ static void plan_grant(struct job *job) {
 }
 
 // If the revocation gets lost, the lease runs out.
-static void finish_grant(struct job *job, uint16_t status) {
+static void finish_grant(struct job *job, enum wire_status_code status) {
     g_autofree struct grant_job *grant = (struct grant_job *)job;
     if (status == WIRE_OK && grant->exists) status = WIRE_CONFLICT;
     if (lease_is_gone(status)) status = ENGINE_TIMEOUT; // it has run out already
@@ -96,7 +96,7 @@ void lease_grant_named(struct upstream *upstream, const struct lease_parameters 
                                      .value = note,
                                      .value_length = (uint16_t)length,
                                      .ttl_ms = parameters->ttl_ms};
-    uint16_t status = upstream_call(upstream, &call, on_lease, grant);
+    enum wire_status_code status = upstream_call(upstream, &call, on_lease, grant);
     if (status != WIRE_OK) finish_grant(&grant->job, status);
 }
 
@@ -112,10 +112,10 @@ struct lease_request {
     struct upstream_wait wait;
 };
 
-static void attempt(void *context, uint16_t status);
+static void attempt(void *context, enum wire_status_code status);
 
 // The mirror may be out of date. So a lease counts as missing only after a barrier.
-static void finish_sending(struct lease_request *sending, uint16_t status,
+static void finish_sending(struct lease_request *sending, enum wire_status_code status,
                            const struct engine_result *result) {
     if (lease_is_gone(status) && !sending->synced) {
         sending->synced = true;
@@ -131,7 +131,7 @@ static void on_answer(void *context, const struct engine_result *result) {
     finish_sending(context, result->status, result);
 }
 
-static void attempt(void *context, uint16_t status) {
+static void attempt(void *context, enum wire_status_code status) {
     struct lease_request *sending = context;
     const struct mirror *mirror = sending->upstream->keyspace->mirror;
     const struct version *key = lease_find_key(mirror, sending->name);

@@ -27,17 +27,18 @@ struct lease_parameters { // what to grant
     const char *title, *host; // of the client, for the lease's note. NULL: no note
 };
 // WIRE_CONFLICT: the id is in use. `done` may be called at once, here and below.
-typedef void lease_granted_fn(void *context, uint16_t status, int64_t id, uint64_t ttl_ms);
+typedef void lease_granted_fn(void *context, enum wire_status_code status, int64_t id,
+                              uint64_t ttl_ms);
 void lease_grant_named(struct upstream *upstream, const struct lease_parameters *parameters,
                        lease_granted_fn *done, void *context);
 
 // Sends WIRE_OP_LEASE_REVOKE or _TTL. `result` is NULL after an error.
-typedef void lease_done_fn(void *context, uint16_t status, int64_t id,
+typedef void lease_done_fn(void *context, enum wire_status_code status, int64_t id,
                            const struct engine_result *result);
 void lease_send(struct upstream *upstream, uint16_t op, struct lease_name name, lease_done_fn *done,
                 void *context);
 
-static inline bool lease_is_gone(uint16_t status) {
+static inline bool lease_is_gone(enum wire_status_code status) {
     return status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED;
 }
 
@@ -53,7 +54,8 @@ struct renewals *renewals_hold(struct keyspace *keyspace);
 void renewals_let_go(struct keyspace *keyspace);
 
 // WIRE_OK: the renewal is committed. Otherwise ttl_ms is 0. `done` may be called at once.
-typedef void renewal_done_fn(void *context, uint16_t status, int64_t id, uint64_t ttl_ms);
+typedef void renewal_done_fn(void *context, enum wire_status_code status, int64_t id,
+                             uint64_t ttl_ms);
 void renewals_start(struct renewals *renewals, struct upstream *upstream, struct lease_name name,
                     renewal_done_fn *done, void *context);
 

@@ -75,7 +75,7 @@ static uint64_t find_ttl(const struct renewals *renewals, uint64_t lease) { // 0
 
 // ---------------------------------------------------------------- one renewal
 
-static void finish(struct renewal *renewal, uint16_t status) {
+static void finish(struct renewal *renewal, enum wire_status_code status) {
     if (status == WIRE_OK)
         g_hash_table_insert(renewal->queue->renewals->ttls, GSIZE_TO_POINTER(renewal->lease),
                             GSIZE_TO_POINTER(renewal->ttl_ms));
@@ -94,7 +94,7 @@ static void enqueue(struct renewal *renewal, uint64_t lease) {
 }
 
 // The mirror may be out of date, and the id may belong to another lease by now.
-static void finish_or_look_up(struct renewal *renewal, uint16_t status) {
+static void finish_or_look_up(struct renewal *renewal, enum wire_status_code status) {
     if (lease_is_gone(status) && !renewal->looked_up)
         enqueue(renewal, 0);
     else
@@ -174,7 +174,7 @@ static void send_call(struct renewal_queue *queue, struct engine_call call, engi
                       void *context) {
     call.urgent = call.spare = true;
     metrics[call.op == WIRE_OP_SCAN ? COUNT_RENEWAL_LOOKUPS : COUNT_RENEWAL_REQUESTS]++;
-    uint16_t status = upstream_call(queue->upstream, &call, done, context);
+    enum wire_status_code status = upstream_call(queue->upstream, &call, done, context);
     assert(status != ENGINE_LIMIT && "only this queue uses the spare calls");
     if (status != WIRE_OK) done(context, &(struct engine_result){.status = status});
 }

@@ -137,7 +137,7 @@ static void note_refusal(struct reservations *reservations) {
     reservations->is_asking = false;
 }
 
-static void end_sending(struct reservation_request *sending, uint16_t status) {
+static void end_sending(struct reservation_request *sending, enum wire_status_code status) {
     g_assert(sending->reservations->commits > 0);
     sending->reservations->commits--;
     if (status != WIRE_OK) note_refusal(sending->reservations);
@@ -149,7 +149,7 @@ static void end_sending(struct reservation_request *sending, uint16_t status) {
 static void on_commit_done(void *context, struct conclave_result *result, uint16_t detail) {
     struct reservation_request *sending = context;
     struct reservations *reservations = sending->reservations;
-    end_sending(sending, (uint16_t)result->status);
+    end_sending(sending, (enum wire_status_code)result->status);
     reservations->reserver->on_commit_done(reservations);
 }
 
@@ -162,7 +162,7 @@ static void send_plan(struct reservations *reservations, struct upstream *upstre
         .steps = (const void *)plan.steps->data, .count = 1, .needs_no_results = true};
     reservations->commits++;
     upstream->wake(upstream);
-    uint16_t status =
+    enum wire_status_code status =
         engine_transact(upstream->engine, now_ns(reservations), &transaction,
                         &(struct engine_task){sending->task, on_commit_done, sending});
     if (status != WIRE_OK) end_sending(sending, status);

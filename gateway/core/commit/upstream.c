@@ -38,8 +38,8 @@ void upstream_clear(struct upstream *upstream) {
     rights_clear(&upstream->reading);
 }
 
-uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call,
-                       engine_done_fn done, void *context) {
+enum wire_status_code upstream_call(struct upstream *upstream, const struct engine_call *call,
+                                    engine_done_fn done, void *context) {
     upstream->wake(upstream);
     return backlog_call(upstream, call, done, context);
 }
@@ -57,7 +57,7 @@ static GQueue take_all(GQueue *queue) {
     return all;
 }
 
-static void end_all(GQueue *queue, uint16_t status) {
+static void end_all(GQueue *queue, enum wire_status_code status) {
     GQueue all = take_all(queue);
     for (GList *node; (node = g_queue_pop_head_link(&all)) != NULL;) {
         struct upstream_wait *wait = node->data;
@@ -78,11 +78,11 @@ bool upstream_rights_are_current(const struct upstream *upstream) {
             rights_are_new_enough(upstream) && upstream_now_ns(upstream) < upstream->rights_end_ns);
 }
 
-static bool is_refusal(uint16_t status) {
+static bool is_refusal(enum wire_status_code status) {
     return status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED;
 }
 
-static void distrust_rights(struct upstream *upstream, uint16_t status) {
+static void distrust_rights(struct upstream *upstream, enum wire_status_code status) {
     upstream->rights_ns = upstream->rights_end_ns = 0;
     if (!is_refusal(status)) return;
     upstream->keyspace->refusals += upstream == upstream->keyspace->own;
@@ -100,7 +100,7 @@ static void trust_rights(struct upstream *upstream) {
     upstream->is_refused = false;
 }
 
-static void end_reading_rights(struct upstream *upstream, uint16_t status) {
+static void end_reading_rights(struct upstream *upstream, enum wire_status_code status) {
     upstream->reads_rights = false;
     rights_clear(&upstream->reading);
     if (status != WIRE_OK) distrust_rights(upstream, status);
@@ -121,7 +121,7 @@ static void ask_for_rights(struct upstream *upstream) {
                                      .skip = rights_count(&upstream->reading)};
     upstream->reads_rights = true;
     metrics[COUNT_RIGHTS_READ]++;
-    uint16_t status = upstream_call(upstream, &call, on_rights, upstream);
+    enum wire_status_code status = upstream_call(upstream, &call, on_rights, upstream);
     if (status != WIRE_OK) end_reading_rights(upstream, status);
 }
 
@@ -228,7 +228,7 @@ struct denial upstream_denial(const struct upstream *upstream, uint8_t permissio
 
 // ---------------------------------------------------------------- the mirror
 
-static void after_mirror(void *context, uint16_t status) {
+static void after_mirror(void *context, enum wire_status_code status) {
     struct upstream_wait *wait = context;
     if (status == WIRE_OK)
         await_rights(wait->upstream, wait, false);
@@ -316,8 +316,8 @@ void upstream_flush(struct upstream *upstream) {
     while (upstream->unsent.length > 0 && upstream->sent.length == 0) {
         upstream->sent = take_all(&upstream->unsent);
         metrics[COUNT_BARRIERS]++;
-        uint16_t status = upstream_call(upstream, &(struct engine_call){.op = WIRE_OP_BARRIER},
-                                        on_barrier, upstream);
+        enum wire_status_code status = upstream_call(
+            upstream, &(struct engine_call){.op = WIRE_OP_BARRIER}, on_barrier, upstream);
         if (status != WIRE_OK) end_all(&upstream->sent, status);
     }
 }

@@ -93,11 +93,11 @@ static inline uint64_t upstream_now_ns(const struct upstream *upstream) {
     return keyspace_now_ns(upstream->keyspace);
 }
 // engine_start() for this upstream. If the engine is full, the call waits (backlog.h).
-uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call,
-                       engine_done_fn done, void *context);
+enum wire_status_code upstream_call(struct upstream *upstream, const struct engine_call *call,
+                                    engine_done_fn done, void *context);
 
 struct upstream_wait { // the caller's memory, until `done`, which may be called at once
-    void (*done)(void *context, uint16_t status); // WIRE_OK, or why not
+    void (*done)(void *context, enum wire_status_code status); // WIRE_OK, or why not
     void *context;
     struct upstream *upstream;
     bool only_barrier, only_rights; // upstream.c sets these: the mirror is not waited for

@@ -16,7 +16,7 @@ struct stream_hooks { // the hooks may close the stream
     // A large value was replaced before it could be read. Unless the hook closes the stream, the
     // key gets an empty value.
     void (*missed)(void *context);
-    void (*ended)(void *context, uint16_t status); // the hook must close the stream
+    void (*ended)(void *context, enum wire_status_code status); // the hook must close the stream
 };
 
 struct stream;
@@ -33,8 +33,9 @@ void stream_close(struct stream *stream);
 // Reads the value of a key or an event with WIRE_FORM_LARGE. All zeros if it is malformed.
 struct wire_large large_of(struct bytes value);
 // engine_fetch() into a new *buffer. The old buffer is freed.
-uint16_t large_fetch(struct upstream *upstream, struct bytes name, struct wire_large large,
-                     uint8_t **buffer, engine_done_fn done, void *context);
+enum wire_status_code large_fetch(struct upstream *upstream, struct bytes name,
+                                  struct wire_large large, uint8_t **buffer, engine_done_fn done,
+                                  void *context);
 
 GHashTable *uploads_create(void); // large values whose parts are arriving, and that no key has yet
 void uploads_add_part(GHashTable *uploads, const struct wire_happened *event);

@@ -8,8 +8,9 @@ struct wire_large large_of(struct bytes value) {
     return large.length <= WIRE_LARGE_MAX ? large : (struct wire_large){0};
 }
 
-uint16_t large_fetch(struct upstream *upstream, struct bytes name, struct wire_large large,
-                     uint8_t **buffer, engine_done_fn done, void *context) {
+enum wire_status_code large_fetch(struct upstream *upstream, struct bytes name,
+                                  struct wire_large large, uint8_t **buffer, engine_done_fn done,
+                                  void *context) {
     g_free(*buffer);
     *buffer = g_malloc(large.length);
     upstream->wake(upstream);

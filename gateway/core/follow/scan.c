@@ -9,7 +9,7 @@
 struct scan {
     struct upstream *upstream;
     struct scan **handle; // NULL: it has ended, and waits for its scanners
-    void (*done)(void *context, uint16_t status);
+    void (*done)(void *context, enum wire_status_code status);
     void *context;
     uint32_t scanners;
     GQueue fetching; // the scanners that read a large value
@@ -32,7 +32,7 @@ struct scanner { // reads one range of the scan, page by page
 
 static void read_page(struct scanner *scanner);
 
-static void end_scan(struct scan *scan, uint16_t status) {
+static void end_scan(struct scan *scan, enum wire_status_code status) {
     if (scan->handle == NULL) return;
     scan_abandon(scan->handle);
     scan->done(scan->context, status);
@@ -44,7 +44,7 @@ static void release_scan(struct scan *scan) {
     if (--scan->scanners == 0) g_free(scan);
 }
 
-static void end_scanner(struct scanner *scanner, uint16_t status) {
+static void end_scanner(struct scanner *scanner, enum wire_status_code status) {
     struct scan *scan = scanner->scan;
     g_free(scanner->large);
     g_free(scanner);
@@ -121,12 +121,12 @@ static void ask(struct scanner *scanner, struct engine_call call, engine_done_fn
     call.name_length = scanner->from.length;
     call.value = scanner->to.data;
     call.value_length = scanner->to.length;
-    uint16_t status = upstream_call(scanner->scan->upstream, &call, done, scanner);
+    enum wire_status_code status = upstream_call(scanner->scan->upstream, &call, done, scanner);
     if (status != WIRE_OK) end_scanner(scanner, status);
 }
 
 // False: the scanner has ended, or asks for its page again.
-static bool accept_result(struct scanner *scanner, uint16_t status) {
+static bool accept_result(struct scanner *scanner, enum wire_status_code status) {
     if (scanner->scan->handle != NULL && status == WIRE_OK) return true;
     if (scanner->scan->handle == NULL || status != ENGINE_TIMEOUT) {
         end_scanner(scanner, status);
@@ -166,8 +166,9 @@ static void on_large(void *context, const struct engine_result *result) {
 }
 
 static void fetch_large(struct scanner *scanner, const struct wire_key *key) {
-    uint16_t status = large_fetch(scanner->scan->upstream, name_of(key), large_of(value_of(key)),
-                                  &scanner->large, on_large, scanner);
+    enum wire_status_code status =
+        large_fetch(scanner->scan->upstream, name_of(key), large_of(value_of(key)), &scanner->large,
+                    on_large, scanner);
     if (status == WIRE_OK)
         g_queue_push_tail(&scanner->scan->fetching, scanner);
     else
@@ -213,7 +214,8 @@ static void read_page(struct scanner *scanner) {
 // ---------------------------------------------------------------- the whole scan
 
 static struct scan *create(struct upstream *upstream, struct scan **handle,
-                           void (*done)(void *context, uint16_t status), void *context) {
+                           void (*done)(void *context, enum wire_status_code status),
+                           void *context) {
     struct scan *scan = *handle = g_new(struct scan, 1);
     *scan = (struct scan){upstream, handle, done, context,
                           .scanners = 1}; // keeps the scan until release_scan()
@@ -221,7 +223,7 @@ static struct scan *create(struct upstream *upstream, struct scan **handle,
 }
 
 void scan_begin_internal(struct upstream *upstream, struct bytes head, struct scan **handle,
-                         void (*done)(void *context, uint16_t status), void *context) {
+                         void (*done)(void *context, enum wire_status_code status), void *context) {
     struct scan *scan = create(upstream, handle, done, context);
     uint8_t end[WIRE_NAME_MAX];
     g_assert(head.length <= sizeof end);
@@ -230,7 +232,7 @@ void scan_begin_internal(struct upstream *upstream, struct bytes head, struct sc
 }
 
 void scan_begin_paced(struct upstream *upstream, struct scan **handle, scan_key_fn *on_key,
-                      void (*done)(void *context, uint16_t status), void *context) {
+                      void (*done)(void *context, enum wire_status_code status), void *context) {
     struct scan *scan = create(upstream, handle, done, context);
     scan->on_key = on_key;
     uint8_t end[NAMES_PREFIX_MAX];
@@ -244,7 +246,7 @@ void scan_begin_paced(struct upstream *upstream, struct scan **handle, scan_key_
 }
 
 void scan_begin(struct upstream *upstream, struct scan **handle,
-                void (*done)(void *context, uint16_t status), void *context) {
+                void (*done)(void *context, enum wire_status_code status), void *context) {
     scan_begin_paced(upstream, handle, NULL, done, context);
 }
 

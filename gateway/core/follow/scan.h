@@ -13,16 +13,16 @@ struct scan;
 
 // `done` is called once, perhaps at once. *handle is the scan until then, and NULL afterwards.
 void scan_begin(struct upstream *upstream, struct scan **handle,
-                void (*done)(void *context, uint16_t status), void *context);
+                void (*done)(void *context, enum wire_status_code status), void *context);
 // The same for only the internal keys that begin with `head`.
 void scan_begin_internal(struct upstream *upstream, struct bytes head, struct scan **handle,
-                         void (*done)(void *context, uint16_t status), void *context);
+                         void (*done)(void *context, enum wire_status_code status), void *context);
 // Like scan_begin(), but `on_key` gets the keys instead of the mirror, and must not end the scan.
 // The key was read at `min_revision` or later: the mirror had all events up to that revision when
 // the page was requested. The scan reads only as much as scan_allow() allows.
 typedef void scan_key_fn(void *context, const struct record *record, uint64_t min_revision);
 void scan_begin_paced(struct upstream *upstream, struct scan **handle, scan_key_fn *on_key,
-                      void (*done)(void *context, uint16_t status), void *context);
+                      void (*done)(void *context, enum wire_status_code status), void *context);
 // Allows `more` further pages, or parts of large values. The scan saves up at most `most`.
 void scan_allow(struct scan *scan, uint32_t more, uint32_t most);
 void scan_abandon(struct scan **handle); // `done` is not called. *handle may be NULL

@@ -96,8 +96,9 @@ static void on_fetched(void *context, const struct engine_result *result);
 
 static void fetch(struct stream *stream, const struct wire_happened *event) {
     metrics[COUNT_VALUES_FETCHED]++;
-    uint16_t status = large_fetch(stream->upstream, name_of(event), large_of(value_of(event)),
-                                  &stream->fetched, on_fetched, stream);
+    enum wire_status_code status =
+        large_fetch(stream->upstream, name_of(event), large_of(value_of(event)), &stream->fetched,
+                    on_fetched, stream);
     stream->fetching = true;
     if (status == WIRE_OK)
         (void)g_rc_box_acquire(stream);
@@ -193,7 +194,7 @@ static void on_progress(void *context, const struct engine_progress *progress) {
         stream->hooks->progress(stream->context, progress);
 }
 
-static void on_end(void *context, uint16_t status, uint64_t revision) {
+static void on_end(void *context, enum wire_status_code status, uint64_t revision) {
     struct stream *stream = context;
     stream->watch = 0;
     stream->hooks->ended(stream->context, status);

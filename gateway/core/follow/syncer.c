@@ -86,7 +86,7 @@ static void stop_at_gap(struct syncer *syncer) {
     ask(syncer);
 }
 
-static void report_and_retry(struct syncer *syncer, uint16_t status) {
+static void report_and_retry(struct syncer *syncer, enum wire_status_code status) {
     metrics[COUNT_LOAD_RETRIES]++;
     syncer->retry_ns = keyspace_now_ns(syncer->keyspace) + RETRY_NS;
     syncer->on_news(syncer->context, SYNCER_FAILED, status);
@@ -146,7 +146,7 @@ static void on_missed(void *context) {
     }
 }
 
-static void on_ended(void *context, uint16_t status) {
+static void on_ended(void *context, enum wire_status_code status) {
     struct syncer *syncer = context;
     if (status != WIRE_COMPACTED) report_and_retry(syncer, status);
     if (status == WIRE_COMPACTED && syncer->way == CONTINUE)
@@ -159,7 +159,7 @@ static void on_ended(void *context, uint16_t status) {
         enter(syncer, ASKS);
 }
 
-static void on_scanned(void *context, uint16_t status) {
+static void on_scanned(void *context, enum wire_status_code status) {
     struct syncer *syncer = context;
     if (status != WIRE_OK) {
         on_ended(syncer, status);
@@ -266,12 +266,12 @@ static void use_answer(struct syncer *syncer) {
 }
 
 // At the lowest levels, the cluster refuses the barrier itself.
-static bool shows_low_level(const struct keyspace *keyspace, uint16_t status) {
+static bool shows_low_level(const struct keyspace *keyspace, enum wire_status_code status) {
     if (status != WIRE_OK) return status == WIRE_BAD_REQUEST;
     return keyspace->barrier.level < FEATURE_LEVEL_OLDEST_SERVED;
 }
 
-static void on_answer(void *context, uint16_t status) {
+static void on_answer(void *context, enum wire_status_code status) {
     struct syncer *syncer = context;
     syncer->asking = false;
     syncer->lacks_level = shows_low_level(syncer->keyspace, status);
@@ -284,7 +284,7 @@ static void on_answer(void *context, uint16_t status) {
         ask(syncer);
 }
 
-static void on_barrier(void *context, uint16_t status) {
+static void on_barrier(void *context, enum wire_status_code status) {
     struct syncer *syncer = context;
     if (status != WIRE_OK) {
         on_answer(syncer, status);

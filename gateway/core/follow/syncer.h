@@ -29,7 +29,7 @@ enum syncer_news {
     SYNCER_OTHER_RIGHTS,  // ... since the gateway may have missed keys, after a change of roles
     SYNCER_WRONG_COPY,    // ... since the mirror differs from the nodes
 };
-typedef void (*syncer_news_fn)(void *context, enum syncer_news news, uint16_t status);
+typedef void (*syncer_news_fn)(void *context, enum syncer_news news, enum wire_status_code status);
 
 struct syncer;
 

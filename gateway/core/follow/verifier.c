@@ -40,8 +40,8 @@ static void note_difference(struct verifier *verifier, struct bytes name, bool i
              is_internal ? "internal " : "", log_quote(name.data, name.length, shown));
 }
 
-static void end_step(struct verifier *verifier, uint16_t status, enum verifier_phase next,
-                     enum verifier_phase again) {
+static void end_step(struct verifier *verifier, enum wire_status_code status,
+                     enum verifier_phase next, enum verifier_phase again) {
     enter(verifier, status == WIRE_OK ? next : again);
     if (status == WIRE_OK) return;
     metrics[COUNT_LOAD_RETRIES]++;
@@ -56,7 +56,7 @@ static void on_key(void *context, const struct record *record, uint64_t min_revi
         note_difference(verifier, record->name, record->internal);
 }
 
-static void on_end_of_scan(void *verifier, uint16_t status) {
+static void on_end_of_scan(void *verifier, enum wire_status_code status) {
     end_step(verifier, status, MUST_SYNC, MUST_SCAN);
 }
 
@@ -75,7 +75,7 @@ static void pace_scan(struct verifier *verifier, uint64_t now_ns) {
 
 // ---------------------------------------------------------------- the mirror's keys
 
-static void on_barrier(void *context, uint16_t status) {
+static void on_barrier(void *context, enum wire_status_code status) {
     struct verifier *verifier = context;
     verifier->is_waiting = false;
     if (verifier->phase == SYNCS) end_step(verifier, status, WALKS_KEYS, MUST_SYNC);

@@ -15,6 +15,7 @@
 #define CONCLAVE_GATEWAY_MIRROR_H
 
 #include "catalog.h"
+#include "conclave_ops.h"
 
 struct mirror;
 struct share;
@@ -149,7 +150,8 @@ struct mirror_wait {           // the caller's memory
     uint64_t awaited_revision; // wait until the mirror has all events up to here
     uint64_t changed_revision; // the newest change of a key up to there, or 0
     uint64_t deadline_ns;
-    void (*done)(void *context, uint16_t status); // WIRE_OK, WIRE_COMPACTED, or the engine's
+    void (*done)(void *context,
+                 enum wire_status_code status); // WIRE_OK, WIRE_COMPACTED, or the engine's
     void *context;
     struct share *share; // the waits of one share end in their order
     GList link;

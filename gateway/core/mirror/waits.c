@@ -11,9 +11,9 @@ static bool is_over(const struct mirror *mirror, const struct mirror_wait *wait)
 // Only a mirror that has stopped ends a wait that is not over.
 static void end_wait(struct mirror *mirror, struct mirror_wait *wait) {
     struct mirror_state *state = &mirror->state;
-    uint16_t status = !state->open            ? WIRE_COMPACTED
-                      : is_over(mirror, wait) ? WIRE_OK
-                                              : ENGINE_CLOSED;
+    enum wire_status_code status = !state->open            ? WIRE_COMPACTED
+                                   : is_over(mirror, wait) ? WIRE_OK
+                                                           : ENGINE_CLOSED;
     // The newest change may be of a key that the mirror does not have.
     if (status == WIRE_OK) state->revision = max_u64(state->revision, wait->changed_revision);
     slice_spend(&mirror->work.waits, WAIT_UNITS);

@@ -14,7 +14,7 @@ void mirror_charge(struct mirror *mirror, uint64_t ns) {
     slice_spend(&mirror->work.waits, ns / UNIT_NS);
 }
 
-uint16_t mirror_check(const struct mirror *mirror, uint64_t generation) {
+enum wire_status_code mirror_check(const struct mirror *mirror, uint64_t generation) {
     if (mirror->work.has_stopped) return ENGINE_CLOSED;
     return mirror->state.generation == generation ? WIRE_OK : WIRE_COMPACTED;
 }

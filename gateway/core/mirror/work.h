@@ -31,7 +31,7 @@ void mirror_charge(struct mirror *mirror, uint64_t ns);
 void mirror_stop(struct mirror *mirror);
 // WIRE_OK while work on this generation can go on. Otherwise WIRE_COMPACTED after a reset, which
 // has freed its versions, or ENGINE_CLOSED after mirror_stop().
-uint16_t mirror_check(const struct mirror *mirror, uint64_t generation);
+enum wire_status_code mirror_check(const struct mirror *mirror, uint64_t generation);
 
 // ---------------------------------------------------------------- tasks
 

@@ -173,7 +173,7 @@ static void plan_clock(struct job *job) {
              (struct bytes){value, registry_write_clock(&next, value)}, 0, CONCLAVE_STEP_INTERNAL);
 }
 
-static void finish_review(struct job *job, uint16_t status) {
+static void finish_review(struct job *job, enum wire_status_code status) {
     struct registrar *registrar = registrar_of(job);
     struct timekeeper *time = &registrar->time;
     time->is_reviewing = false;

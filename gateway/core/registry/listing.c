@@ -29,7 +29,7 @@ uint64_t registry_lease(const struct registrar *registrar) {
     return is_certain ? listing->lease : 0;
 }
 
-static void note_failure(struct registrar *registrar, uint16_t status) {
+static void note_failure(struct registrar *registrar, enum wire_status_code status) {
     struct registry_listing *listing = &registrar->listing;
     bool is_refusal = status == WIRE_FULL || status == WIRE_DENIED || status == WIRE_BAD_REQUEST;
     metrics[COUNT_REGISTRY_FAILURES]++;
@@ -48,7 +48,8 @@ static void call(struct registrar *registrar, struct engine_call request, engine
     g_assert(!registrar->listing.is_calling);
     registrar->listing.is_calling = true;
     request.urgent = true;
-    uint16_t status = upstream_call(registrar->keyspace->own, &request, done, registrar);
+    enum wire_status_code status =
+        upstream_call(registrar->keyspace->own, &request, done, registrar);
     if (status != WIRE_OK)
         done(registrar, &(struct engine_result){.status = status, .lease = request.lease});
 }
@@ -151,7 +152,7 @@ static void note_refusal(struct registrar *registrar) {
     listing->retry_ns = keyspace_now_ns(registrar->keyspace) + DENIED_NS;
 }
 
-static void finish_entry(struct job *job, uint16_t status) {
+static void finish_entry(struct job *job, enum wire_status_code status) {
     struct registrar *registrar = OBJECT_OF(job, registrar, listing.job);
     struct registry_listing *listing = &registrar->listing;
     listing->is_writing = false;

@@ -38,7 +38,7 @@ static void plan_marker(struct job *job) {
         (struct conclave_step){.flags = CONCLAVE_STEP_INTERNAL, .ttl_ms = REGISTRY_MARKER_MS});
 }
 
-static void finish_marker(struct job *job, uint16_t status) {
+static void finish_marker(struct job *job, enum wire_status_code status) {
     struct registrar *registrar = registrar_of(job);
     struct marker *marker = &registrar->marker;
     uint64_t now_ns = keyspace_now_ns(registrar->keyspace);

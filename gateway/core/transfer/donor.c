@@ -98,7 +98,7 @@ static void plan_confirmation(struct job *job) {
         (struct conclave_step){.flags = CONCLAVE_STEP_INTERNAL, .ttl_ms = TRANSFER_RECEIPT_MS});
 }
 
-static void finish_confirmation(struct job *job, uint16_t status) {
+static void finish_confirmation(struct job *job, enum wire_status_code status) {
     struct donor_transfer *transfer = (struct donor_transfer *)job;
     transfer->step = LISTENS;
     if (transfer->connection == NULL)

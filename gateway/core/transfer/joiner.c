@@ -98,7 +98,7 @@ static void fail(struct joiner *joiner, const char *why, const char *advice) {
 
 // ---------------------------------------------------------------- the receipt
 
-static void fail_in_cluster(struct joiner *joiner, uint16_t status) {
+static void fail_in_cluster(struct joiner *joiner, enum wire_status_code status) {
     joiner->tried = JOINER_TRIES; // the others would fare no better
     if (status == WIRE_DENIED)
         fail(joiner, "this identity may not register", "Add it to the nodes' [security] gateways");
@@ -115,7 +115,7 @@ static void on_answer(void *context, struct conclave_result *result, uint16_t de
     if (joiner == NULL) return;
     joiner->commit = NULL;
     if (result->status != CONCLAVE_OK) {
-        fail_in_cluster(joiner, (uint16_t)result->status);
+        fail_in_cluster(joiner, (enum wire_status_code)result->status);
     } else if (!result->succeeded) {
         fail(joiner, "what answers there is not that gateway", CHECK_PORT);
     } else {
@@ -143,7 +143,8 @@ static void commit_receipt(struct joiner *joiner, uint64_t version, uint8_t acti
         change->ttl_ms = TRANSFER_RECEIPT_MS;
     }
     const struct engine_task task = {(void *)commit->task, on_answer, commit};
-    uint16_t status = backlog_transact(upstream, commit->steps, G_N_ELEMENTS(commit->steps), &task);
+    enum wire_status_code status =
+        backlog_transact(upstream, commit->steps, G_N_ELEMENTS(commit->steps), &task);
     if (status != WIRE_OK)
         on_answer(commit, &(struct conclave_result){.status = (enum conclave_status)status}, 0);
 }
@@ -243,7 +244,7 @@ static gint compare_horizons(gconstpointer left, gconstpointer right) {
     return ORDER_OF(a->entry.horizon, b->entry.horizon);
 }
 
-static void on_registry(void *context, uint16_t status) {
+static void on_registry(void *context, enum wire_status_code status) {
     struct joiner *joiner = context;
     GPtrArray *donors = joiner->donors = registry_read_members(joiner->keyspace->mirror);
     for (guint i = donors->len; i-- > 0;)

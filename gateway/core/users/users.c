@@ -279,7 +279,8 @@ static bool make_room(struct users *users) {
     return true;
 }
 
-static enum login_result evaluate(const struct user *user, uint16_t status, const char **reason) {
+static enum login_result evaluate(const struct user *user, enum wire_status_code status,
+                                  const char **reason) {
     const char *problem =
         status != WIRE_OK ? conclave_problem(upstream_handle(user->upstream)) : NULL;
     *reason = problem != NULL ? problem : conclave_status_sentence((enum conclave_status)status);
@@ -291,7 +292,7 @@ static enum login_result evaluate(const struct user *user, uint16_t status, cons
                                                                              : LOGIN_REFUSED;
 }
 
-static void on_rights(void *context, uint16_t status) {
+static void on_rights(void *context, enum wire_status_code status) {
     struct user *user = context;
     const char *reason;
     enum login_result result = evaluate(user, status, &reason);

@@ -212,7 +212,7 @@ static void answer(struct batch *batch, struct batch_member *of) {
 // Redis has no error for a command that may have run. Its clients know that this is so when a
 // connection ends.
 static void fail(struct batch *batch, struct batch_member *of, enum batch_fate fate,
-                 uint16_t status) {
+                 enum wire_status_code status) {
     struct redis_member *member = (struct redis_member *)of;
     struct redis_session *session = session_of(of);
     transaction_rewind(session);

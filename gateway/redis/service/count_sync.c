@@ -169,7 +169,7 @@ static void give_up_telling(struct count_sync *count_sync) {
              "other gateways. Raise the nodes' [limits] keys, or the quota `keys` of its identity");
 }
 
-static void finish_commit(struct job *job, uint16_t status) {
+static void finish_commit(struct job *job, enum wire_status_code status) {
     struct count_sync *count_sync = (struct count_sync *)job;
     bool is_refused = status == WIRE_FULL || status == WIRE_DENIED;
     count_sync->is_busy = false;

@@ -73,7 +73,7 @@ static void write_message(struct redis_session *session, const struct topic *top
 
 static void await_rights(struct redis_session *session);
 
-static void on_rights(void *context, uint16_t status) {
+static void on_rights(void *context, enum wire_status_code status) {
     struct redis_session *session = context;
     struct subscriber *subscriber = &session->subscriber;
     subscriber->awaits_rights = false;

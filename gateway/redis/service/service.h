@@ -240,7 +240,7 @@ void session_finish_head(struct redis_session *session);
 // May the user read all keys or channels among the arguments? False: the reply has an error.
 bool session_may_read(struct run *run, struct redis_namespace space, size_t name_bytes_max);
 // The error for a status of the cluster with which nothing has changed.
-void session_refuse(struct reply *reply, uint16_t status);
+void session_refuse(struct reply *reply, enum wire_status_code status);
 // Does the quota `watches` allow so many more? False: the reply has an error.
 bool session_may_watch(struct redis_session *session, uint32_t more, struct reply *reply);
 

@@ -99,7 +99,7 @@ void session_finish_head(struct redis_session *session) {
     request_free(request);
 }
 
-void session_refuse(struct reply *reply, uint16_t status) {
+void session_refuse(struct reply *reply, enum wire_status_code status) {
     bool is_denied = status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED;
     bool is_too_much = status == WIRE_FULL || status == WIRE_TOO_LARGE;
     metrics[is_denied     ? COUNT_REDIS_DENIED
@@ -160,7 +160,7 @@ bool session_may_read(struct run *run, struct redis_namespace space, size_t name
     return true;
 }
 
-static void on_barrier(void *context, uint16_t status) {
+static void on_barrier(void *context, enum wire_status_code status) {
     struct redis_session *session = context;
     struct reply reply = {session->version};
     session_head(session)->is_synced = !registry_day_is_pending(session->redis->registrar);

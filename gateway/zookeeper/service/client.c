@@ -64,7 +64,7 @@ static void release_client_state(struct zk_client *client) {
 }
 
 // ZooKeeper's clients have no other way to learn that a server cannot serve them.
-static void on_rights(void *context, uint16_t status) {
+static void on_rights(void *context, enum wire_status_code status) {
     struct zk_client *client = context;
     bool is_refused = status == WIRE_DENIED || status == WIRE_UNAUTHENTICATED;
     if (status != WIRE_OK)
@@ -72,12 +72,13 @@ static void on_rights(void *context, uint16_t status) {
     pipeline_resume(&client->pipeline);
 }
 
-static void on_barrier(void *client, uint16_t status) {
+static void on_barrier(void *client, enum wire_status_code status) {
     zk_head(client)->has_waited = true;
     on_rights(client, status);
 }
 
-static void await(struct zk_client *client, void (*done)(void *context, uint16_t status),
+static void await(struct zk_client *client,
+                  void (*done)(void *context, enum wire_status_code status),
                   void (*begin)(struct upstream *upstream, struct upstream_wait *wait)) {
     client->pipeline.is_busy = true;
     client->wait = (struct upstream_wait){done, client};
@@ -86,7 +87,7 @@ static void await(struct zk_client *client, void (*done)(void *context, uint16_t
 
 // After store_session(). If the cluster is still full, the write goes on, but may only delete.
 // A client that has left may have been told that its session is over, so its write must not run.
-static void on_stored(void *context, uint16_t status) {
+static void on_stored(void *context, enum wire_status_code status) {
     struct zk_client *client = context;
     if (zk_has_left(client) || !zk_session_is_own(client)) status = WIRE_NO_LEASE;
     if (status == WIRE_OK) zk_session_follow(client);

@@ -88,7 +88,7 @@ static void welcome(struct zk_greeting *greeting) {
 // ---------------------------------------------------------------- a new session
 
 // In a full cluster the session opens without being stored, so that its client can read and delete.
-static void on_stored(void *greeting, uint16_t status) {
+static void on_stored(void *greeting, enum wire_status_code status) {
     metrics[COUNT_ZOOKEEPER_UNSTORED] += status == WIRE_FULL;
     if (status == WIRE_OK || status == WIRE_FULL)
         welcome(greeting);
@@ -104,7 +104,7 @@ static void open_session(struct zk_greeting *greeting) {
 
 // ---------------------------------------------------------------- an old session
 
-static void on_renewal(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void on_renewal(void *context, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     if (status == WIRE_OK)
         welcome(context);
     else if (lease_is_gone(status))
@@ -130,7 +130,7 @@ static void plan_move(struct job *job) {
 }
 
 // The cluster denies the session of another identity.
-static void finish_move(struct job *job, uint16_t status) {
+static void finish_move(struct job *job, enum wire_status_code status) {
     struct zk_greeting *greeting = (struct zk_greeting *)job;
     greeting->client->session.renewed_ns = keyspace_now_ns(zookeeper_of(greeting)->keyspace);
     if (zk_has_left(greeting->client))
@@ -192,7 +192,7 @@ static void choose_session(struct zk_greeting *greeting) {
         resume_session(greeting);
 }
 
-static void on_barrier(void *context, uint16_t status) {
+static void on_barrier(void *context, enum wire_status_code status) {
     struct zk_greeting *greeting = context;
     int64_t seen = greeting->hello.last_zxid >> ZXID_INDEX_BITS;
     if (status != WIRE_OK || zk_has_left(greeting->client))

@@ -150,8 +150,8 @@ static inline bool zk_session_awaits_storing(const struct zk_session *session) {
 }
 
 // Gets a lease and a key for the session. The client must be busy until `done`.
-void zk_session_store(struct zk_client *client, void (*done)(void *context, uint16_t status),
-                      void *context);
+void zk_session_store(struct zk_client *client,
+                      void (*done)(void *context, enum wire_status_code status), void *context);
 void zk_session_follow(struct zk_client *client); // the client has a lease, so events can end it
 bool zk_session_is_own(const struct zk_client *client); // no other connection has taken it
 // If the client gets a byte now, will the session last for as long as the client then believes?

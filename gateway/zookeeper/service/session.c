@@ -61,7 +61,7 @@ void zk_session_follow(struct zk_client *client) {
     g_hash_table_replace(client->zookeeper->sessions, &client->session.id, client);
 }
 
-static void on_view(void *context, uint16_t status) {
+static void on_view(void *context, enum wire_status_code status) {
     struct zk_client *client = context;
     struct zk_session *session = &client->session;
     if (status == WIRE_OK)
@@ -70,7 +70,7 @@ static void on_view(void *context, uint16_t status) {
     session->storing.done(session->storing.context, status);
 }
 
-static void on_grant(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void on_grant(void *context, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     struct zk_client *client = context;
     client->wait = (struct upstream_wait){on_view, client};
     if (status == WIRE_OK)
@@ -79,8 +79,8 @@ static void on_grant(void *context, uint16_t status, int64_t id, uint64_t ttl_ms
         on_view(client, status);
 }
 
-void zk_session_store(struct zk_client *client, void (*done)(void *context, uint16_t status),
-                      void *context) {
+void zk_session_store(struct zk_client *client,
+                      void (*done)(void *context, enum wire_status_code status), void *context) {
     struct zk_session *session = &client->session;
     g_autofree char *title = g_strdup_printf("ZooKeeper session 0x%" PRIx64, session->id);
     g_autofree char *host = connection_peer_host(client->flow.connection);
@@ -95,7 +95,7 @@ void zk_session_store(struct zk_client *client, void (*done)(void *context, uint
 
 // ---------------------------------------------------------------- renewals
 
-static void on_renewal(void *context, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void on_renewal(void *context, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     struct zk_client *client = context;
     struct zk_session *session = &client->session;
     if (status == WIRE_OK) session->renewed_ns = session->renewal_ns;
@@ -157,7 +157,7 @@ void zk_session_review(struct zk_client *client, uint64_t now_ns) {
 
 // ---------------------------------------------------------------- closing
 
-static void on_closed(void *context, uint16_t status) {
+static void on_closed(void *context, enum wire_status_code status) {
     struct zk_client *client = context;
     if (status == WIRE_OK && zk_events_precede_reply(client)) {
         zk_end_reply(client->output, zk_begin_reply(client->output, zk_head(client)->xid),
@@ -188,6 +188,7 @@ void zk_session_close(struct zk_client *client) {
         on_closed(client, WIRE_OK);
         return;
     }
-    uint16_t status = upstream_call(client->pipeline.upstream, &revoke, on_revocation, client);
+    enum wire_status_code status =
+        upstream_call(client->pipeline.upstream, &revoke, on_revocation, client);
     if (status != WIRE_OK) on_closed(client, status);
 }

@@ -66,7 +66,8 @@ static enum zk_error error_of_store(const struct zk_client *client, const struct
 }
 
 // ZK_OK: the protocol has no error for this.
-static enum zk_error error_of_cluster(const struct zk_client *client, uint16_t status) {
+static enum zk_error error_of_cluster(const struct zk_client *client,
+                                      enum wire_status_code status) {
     if (status == WIRE_FULL)
         return explain(client, ZK_QUOTA_EXCEEDED,
                        "the cluster or its user's quota has no room for it, or its session already "
@@ -250,7 +251,7 @@ static void answer(struct batch *batch, struct batch_member *of) {
 
 // After a lost connection, clients know that their open requests may or may not have run.
 static void fail(struct batch *batch, struct batch_member *member, enum batch_fate fate,
-                 uint16_t status) {
+                 enum wire_status_code status) {
     struct zk_client *client = client_of(member);
     enum zk_error error = fate == BATCH_REFUSED ? error_of_cluster(client, status) : ZK_OK;
     if (error != ZK_OK) {

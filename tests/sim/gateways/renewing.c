@@ -25,8 +25,9 @@ static void deny(void *context, const struct engine_result *result) {
 
 // NOLINTBEGIN(bugprone-reserved-identifier)
 __typeof__(engine_start) __real_engine_start, __wrap_engine_start;
-uint16_t __wrap_engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
-                             engine_done_fn done, void *context) {
+enum wire_status_code __wrap_engine_start(struct engine *engine, uint64_t now_ns,
+                                          const struct engine_call *call, engine_done_fn done,
+                                          void *context) {
     bool is_denied = foreign.lease != 0 && call->lease == foreign.lease;
     for (size_t i = 0;
          call->op == WIRE_OP_KEEPALIVE_MANY && i < call->value_length / sizeof(uint64_t); i++)

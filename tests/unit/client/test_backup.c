@@ -45,8 +45,9 @@ struct engine_result blocking_request(conclave_t *handle, const struct engine_ca
     return (struct engine_result){.stream = 1, .total = total, .index = played.reads};
 }
 
-uint16_t engine_start(struct engine *engine, uint64_t now_ns, const struct engine_call *call,
-                      engine_done_fn done, void *context) {
+enum wire_status_code engine_start(struct engine *engine, uint64_t now_ns,
+                                   const struct engine_call *call, engine_done_fn done,
+                                   void *context) {
     if (played.replaced > 0) {
         played.replaced--;
         return WIRE_COMPACTED;

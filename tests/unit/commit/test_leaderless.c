@@ -23,8 +23,9 @@ uint64_t __wrap_engine_counter(const struct engine *engine, enum engine_counter 
 }
 
 __typeof__(backlog_transact) __wrap_backlog_transact;
-uint16_t __wrap_backlog_transact(struct upstream *upstream, const struct conclave_step *steps,
-                                 size_t count, const struct engine_task *task) {
+enum wire_status_code __wrap_backlog_transact(struct upstream *upstream,
+                                              const struct conclave_step *steps, size_t count,
+                                              const struct engine_task *task) {
     open_task = *task;
     sent++;
     return WIRE_OK;
@@ -87,7 +88,7 @@ static void expect_timeout(struct job *job, uint16_t status) {
 }
 
 static void time_out_open_commit(void) {
-    open_task.done(open_task.context, &(struct conclave_result){.status = ENGINE_TIMEOUT}, 0);
+    open_task.done(open_task.context, &(struct conclave_result){.status = CONCLAVE_TIMEOUT}, 0);
     for (size_t i = 0; i < G_N_ELEMENTS(jobs); i++) mirror_work(keyspace.mirror);
 }
 

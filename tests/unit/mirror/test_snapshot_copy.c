@@ -31,8 +31,8 @@ static uint32_t open_pieces;
 static int file;
 static int ended; // with this status. -1: not yet
 
-uint16_t upstream_call(struct upstream *upstream, const struct engine_call *call,
-                       engine_done_fn done, void *context) {
+enum wire_status_code upstream_call(struct upstream *upstream, const struct engine_call *call,
+                                    engine_done_fn done, void *context) {
     asked = *call, answer_to = done, asker = context;
     if (call->stream != 0) pieces[open_pieces++] = (struct piece_request){call->offset, context};
     return WIRE_OK;

@@ -349,7 +349,8 @@ static struct wire_card_page page;
 
 static int read_page(uint32_t card, uint32_t first) {
     struct wire_card_page sent;
-    return wire_card_read(&page, &sent, port_card_page(port, wire_card_place(card, first), &sent));
+    uint32_t bytes = port_card_page(port, wire_card_place(card, first), &sent);
+    return wire_card_read(&page, &sent, bytes);
 }
 
 static void the_facts_follow_the_card(void **state) {

@@ -62,8 +62,8 @@ static uint64_t revoked;
 
 // Takes the place of the cluster.
 __typeof__(backlog_call) __wrap_backlog_call;
-uint16_t __wrap_backlog_call(struct upstream *upstream, const struct engine_call *call,
-                             engine_done_fn done, void *context) {
+enum wire_status_code __wrap_backlog_call(struct upstream *upstream, const struct engine_call *call,
+                                          engine_done_fn done, void *context) {
     if (call->op == WIRE_OP_LEASE_REVOKE) {
         revoked = call->lease;
         return WIRE_OK;

@@ -231,8 +231,8 @@ void membership_send_list(struct membership *membership, uint64_t endpoint,
 }
 
 // WIRE_OK: the table is as requested, and committed.
-static uint16_t try_change(struct membership *membership, const struct wire_request *request,
-                           uint16_t *refusal) {
+static enum wire_status_code try_change(struct membership *membership,
+                                        const struct wire_request *request, uint16_t *refusal) {
     const struct wire_members *table = raft_members(membership->raft);
     struct wire_members next = *table;
     struct wire_member_change change;

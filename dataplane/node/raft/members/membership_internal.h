@@ -44,7 +44,7 @@ uint64_t remnants_term(const struct remnants *table, uint64_t index);           
 // the answers to its hellos. hello.c lists the cases.
 
 struct readmission_facts { // what a node knows about itself and the other voters
-    uint16_t disk;         // enum wire_disk
+    enum wire_disk disk;
     uint64_t term;
     struct raft_log_end newest;
     bool table_known;  // another node has sent a newer table of members
@@ -54,7 +54,7 @@ struct readmission_facts { // what a node knows about itself and the other voter
     struct hello_answer {
         uint16_t id;
         bool fresh;                    // it has answered within the last second
-        uint16_t disagreement;         // enum wire_wait: what contradicts this node's knowledge
+        enum wire_wait disagreement;   // what contradicts this node's knowledge
         const struct wire_hello *said; // the node's last answer
     } answers[PEERS_MAX];
 };
@@ -65,7 +65,7 @@ struct answer_counts {                                               // of the o
     struct raft_log_end newest;                                      // including this node's
     struct raft_log_end seed_node; // the end of the seed node's log
     uint16_t odd;                  // id of a node that disagrees with this one. 0: none
-    uint16_t disagreement;         // enum wire_wait
+    enum wire_wait disagreement;
 };
 
 // `recent`: ignore disagreements of nodes that have been silent since.
@@ -109,9 +109,9 @@ struct ranking {
 };
 
 struct hello_exchange {
-    uint64_t due_ns;  // nothing to ask or to decide before this time
-    uint64_t disk_id; // of this node's disk
-    uint16_t disk;    // enum wire_disk: what the node found at its start, or learned since
+    uint64_t due_ns;     // nothing to ask or to decide before this time
+    uint64_t disk_id;    // of this node's disk
+    enum wire_disk disk; // what the node found at its start, or learned since
     bool first_start; // the cluster has begun since this node started, and has no feature level yet
     // The table from the node with the newest log, among those that have sent one. Version 0: none.
     struct wire_members_message other;

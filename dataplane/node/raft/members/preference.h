@@ -30,7 +30,7 @@ struct preference_member {
     uint8_t rank; // 0: none
     uint8_t setbacks;
     // The rest is only for the leader.
-    uint8_t obstacle;    // enum wire_obstacle, at the last look
+    enum wire_obstacle obstacle; // at the last look
     bool passed_over;    // an operator has chosen another, and this one has been healthy since
     uint64_t healthy_ns; // for how long, less the cost of its lags
 };

@@ -3,8 +3,8 @@
 
 // Refuses a command that needs a higher feature level than the cluster has. BUSY: this node is
 // about to raise the level, or has not applied all committed entries yet, and one may raise it.
-static uint16_t check_feature_level(const struct raft_service *service,
-                                    const struct wire_request *request) {
+static enum wire_status_code check_feature_level(const struct raft_service *service,
+                                                 const struct wire_request *request) {
     uint32_t level = machine_level(service->machine);
     if (level < FEATURE_LEVEL_OLDEST_SERVED) return WIRE_BUSY;
     if (level >= FEATURE_LEVEL_NEWEST || machine_level_of(request) <= level) return WIRE_OK;
@@ -54,7 +54,7 @@ static void answer_traces(struct raft_service *service, uint64_t endpoint,
 void raft_service_route(void *context, uint64_t endpoint, const struct wire_request *request) {
     struct raft_service *service = context;
     if (!wire_op_is_for_any_node(request->op) && !leads_for(service, endpoint, request)) return;
-    switch ((enum wire_served_by)wire_operation(request->op)->served_by) {
+    switch (wire_operation(request->op)->served_by) {
     case WIRE_BY_LOG:
         propose_or_delay(service, endpoint, request);
         return;
