@@ -131,8 +131,8 @@ uint64_t engine_reuse_kept(struct engine *engine, uint64_t now_ns,
 // A hold is one acquire with an id (struct conclave_grant). A release also returns WIRE_NOT_HOLDER.
 enum wire_status_code engine_hold_release(struct engine *engine, uint64_t now_ns, uint64_t hold,
                                           engine_done_fn done, void *context);
-// The fast path for a kept lock. After false, nothing has happened. Sets *goes_back if the next tick
-// returns the lock to the cluster.
+// The fast path for a kept lock. After false, nothing has happened. Sets *goes_back if the next
+// tick returns the lock to the cluster.
 bool engine_hold_release_kept(struct engine *engine, uint64_t now_ns, uint64_t hold,
                               bool *goes_back);
 bool engine_hold_is_held(const struct engine *engine, uint64_t now_ns, uint64_t hold);

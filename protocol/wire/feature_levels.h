@@ -5,8 +5,9 @@
 // the level when all nodes support it. The features of one release share a level, and the level of
 // a feature never changes.
 //
-// Levels below FEATURE_LEVEL_OLDEST_SERVED are replayed, and never served: a leader raises the level
-// before it takes a request. Only code that applies old logs or reads old snapshots may name them.
+// Levels below FEATURE_LEVEL_OLDEST_SERVED are replayed, and never served: a leader raises the
+// level before it takes a request. Only code that applies old logs or reads old snapshots may name
+// them.
 #ifndef CONCLAVE_FEATURE_LEVELS_H
 #define CONCLAVE_FEATURE_LEVELS_H
 

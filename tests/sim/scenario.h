@@ -180,9 +180,11 @@ const struct answer *caller_answer(const struct caller *c, uint64_t sequence); /
 // Sends and waits for the answer. If a node refuses the request unexecuted, asks the leader again.
 const struct answer *caller_call(struct caller *c, const struct ask *ask);
 uint64_t caller_acquire(struct caller *c, const char *name); // a free lock; returns the token
-// Sends this number of acquires for one long name to this node at once: commands of about 330 bytes.
+// Sends this number of acquires for one long name to this node at once: commands of about 330
+// bytes.
 void caller_fill(struct caller *c, uint16_t node, uint32_t count);
-// The same, but each gets a log entry of its own. Meanwhile, only the leader's port and consensus run.
+// The same, but each gets a log entry of its own. Meanwhile, only the leader's port and consensus
+// run.
 void caller_fill_entries(struct caller *c, uint16_t leader, uint32_t count);
 // The token of the lock's holder, according to the leader; 0: nobody holds it.
 uint64_t caller_holder(struct caller *c, const char *name);

@@ -1,11 +1,11 @@
 // One task of a client: it takes a lock, a permit, a leadership or several locks together, holds
-// them for a while, and releases them. See sim_client.c. Most acquires yield a grant, and the others
-// a bare token, as with conclave_call().
+// them for a while, and releases them. See sim_client.c. Most acquires yield a grant, and the
+// others a bare token, as with conclave_call().
 //
 // Some clients are hasty: they do not wait for the answer to a release, for the end of a
-// wait that they gave up, or for the end of a lease, but request the same again at once. A client that does
-// not know whether it got the lock asks again, ends its lease, or keeps the lease and leaves the lock
-// to the engine. conclave.h allows all of this.
+// wait that they gave up, or for the end of a lease, but request the same again at once. A client
+// that does not know whether it got the lock asks again, ends its lease, or keeps the lease and
+// leaves the lock to the engine. conclave.h allows all of this.
 #include <stdlib.h>
 #include <string.h>
 

@@ -266,7 +266,8 @@ struct engine_watch_options { // conclave/watch.h describes watches
     void *context;
     bool parts; // also report the parts of large values: WIRE_WHAT_PART and WIRE_WHAT_DROPPED
     // Only for WIRE_SPACE_KEY. A *mirror* is a watch that feeds a local copy of the keys. It
-    // reports parts, and all readable internal keys, whatever its prefix. It asks the leader if it can.
+    // reports parts, and all readable internal keys, whatever its prefix. It asks the leader if it
+    // can.
     bool mirrors;
     // May be NULL. Called after each burst of events, and whenever a node answers without events. A
     // mirror gets such an answer at its start, and after each change of any key or access right.

@@ -44,9 +44,9 @@
 #define SNAPSHOT_ENCODED  7u // from FEATURE_SNAPSHOT_PARTS on
 #define SNAPSHOT_UNIT_MAX 16384u
 
-// A stream above this level has its level a second time, in seen[0].reserved of the cluster. Its hash
-// is that of the *masked* stream, in which `level` is this one. Releases 0.7.0 and 0.8.0 check that
-// hash, and have served their backups masked.
+// A stream above this level has its level a second time, in seen[0].reserved of the cluster. Its
+// hash is that of the *masked* stream, in which `level` is this one. Releases 0.7.0 and 0.8.0 check
+// that hash, and have served their backups masked.
 #define SNAPSHOT_MASK_LEVEL 12u
 static inline uint32_t snapshot_level_of(const struct machine_cluster *stored) {
     return max_u32(stored->level, stored->seen[0].reserved);

@@ -42,9 +42,9 @@ bool membership_level_is_held(const struct membership *membership) {
     return false;
 }
 
-// The highest level that all members support, or 0. A node that has been silent for a while may come
-// back with an older release, so only recent answers count. On the first start of the cluster, all
-// answers count.
+// The highest level that all members support, or 0. A node that has been silent for a while may
+// come back with an older release, so only recent answers count. On the first start of the cluster,
+// all answers count.
 static uint32_t common_level(const struct membership *membership) {
     uint32_t level = FEATURE_LEVEL_NEWEST;
     EACH_MEMBER(membership->comms, raft_members(membership->raft), member, peer) {

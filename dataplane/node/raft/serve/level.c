@@ -1,8 +1,8 @@
 // The leader raises the feature level: by itself, or when an operator confirms an upgrade that was held.
 //
 // An older release stops at an entry that it does not know. So the level rises only after all nodes
-// have said that they support it. Below FEATURE_LEVEL_OLDEST_SERVED, a leader does nothing else, and
-// does not wait for members that are down.
+// have said that they support it. Below FEATURE_LEVEL_OLDEST_SERVED, a leader does nothing else,
+// and does not wait for members that are down.
 #include "raft_service_internal.h"
 
 // The leader proposes the level again after this time, in case the first proposal was lost.
@@ -26,8 +26,8 @@ uint64_t raft_service_level_due_ns(const struct raft_service *service) {
     return next_proposal_ns(service);
 }
 
-// This node cannot serve beside such a member, but the other nodes may be able to serve without this
-// one. If the lead comes back, they are not, and it stays here.
+// This node cannot serve beside such a member, but the other nodes may be able to serve without
+// this one. If the lead comes back, they are not, and it stays here.
 static void yield_to_old_member(struct raft_service *service) {
     uint16_t old = membership_find_too_old(service->membership);
     if (old == 0 || old == service->maintenance.yielded_to) return;
