@@ -23,11 +23,18 @@ static void deny(void *context, const struct engine_result *result) {
     foreign.done(context, &(struct engine_result){.op = result->op, .status = WIRE_DENIED});
 }
 
+static bool grants_like_level_12; // whose stored leases are not pausable
+
 // NOLINTBEGIN(bugprone-reserved-identifier)
 __typeof__(engine_start) __real_engine_start, __wrap_engine_start;
 enum wire_status_code __wrap_engine_start(struct engine *engine, uint64_t now_ns,
                                           const struct engine_call *call, engine_done_fn done,
                                           void *context) {
+    if (grants_like_level_12 && call->op == WIRE_OP_LEASE_GRANT) {
+        struct engine_call plain = *call;
+        plain.mode = 0;
+        return __real_engine_start(engine, now_ns, &plain, done, context);
+    }
     bool is_denied = foreign.lease != 0 && call->lease == foreign.lease;
     for (size_t i = 0;
          call->op == WIRE_OP_KEEPALIVE_MANY && i < call->value_length / sizeof(uint64_t); i++)
@@ -137,7 +144,8 @@ static void play_with_a_foreign_lease(struct world *world, struct host *host) {
     foreign.lease = 0;
 }
 
-// The last lease is new.
+// Lease 2 was not pausable until its first renewal. The last lease is new, and the one before it
+// was never granted.
 static void play_outage(struct world *world, struct host *host) {
     struct scenario *s = world->scenario;
     uint16_t leader = scenario_leader(s);
@@ -153,7 +161,8 @@ static void play_outage(struct world *world, struct host *host) {
     scenario_elect(s, leader);
     run_for(world, 1000);
     (void)renew(host, LEASES + 2, 1);
-    RULE(world, told.succeeded == LEASES + 2, "an outage ends %u leases", told.missing);
+    RULE(world, told.succeeded == LEASES + 1 && told.missing == 1, "an outage ends %u leases",
+         told.missing - 1);
 }
 
 void renewing_play(struct world *world) {
@@ -162,7 +171,10 @@ void renewing_play(struct world *world) {
     while (!host_serves(first)) step(world);
     (void)renewals_hold(&first->keyspace);
     (void)renewals_hold(&second->keyspace);
-    for (int64_t id = 1; id <= LEASES; id++) grant_id(first, id);
+    for (int64_t id = 1; id <= LEASES; id++) {
+        grants_like_level_12 = id == 2;
+        grant_id(first, id);
+    }
     play_beside_other_work(world, first);
     play_with_a_foreign_lease(world, first);
     play_with_ended_leases(world, first, second);

@@ -71,18 +71,20 @@ static void an_idle_lease_makes_room_in_the_quota(void **state) {
     (void)open_lease(CONCLAVE_FULL);
 }
 
-static void fences_fail_as_a_loss_on_an_older_cluster(void **state) {
+static void only_a_fence_fails_as_a_loss(void **state) {
     struct agent_item commit = {.operation = CONCLAVE_AGENT_COMMIT,
-                                .fences = {.count = 2, .steps = {0, 1}}};
-    struct conclave_result result = {.step = CONCLAVE_NO_STEP};
-    agent_adapt_result(&commit, &result);
-    assert_int_equal(result.status, CONCLAVE_STALE_TOKEN);
+                                .fences = {.count = 2, .steps = {0, 2}}};
+    for (uint32_t step = 0; step < 3; step++) {
+        struct conclave_result result = {.step = step};
+        agent_adapt_result(&commit, &result);
+        assert_int_equal(result.status, step == 1 ? CONCLAVE_CONFLICT : CONCLAVE_STALE_TOKEN);
+    }
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_idle_lease_makes_room_in_the_quota),
-        cmocka_unit_test(fences_fail_as_a_loss_on_an_older_cluster),
+        cmocka_unit_test(only_a_fence_fails_as_a_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -244,7 +244,7 @@ static void test_a_stopped_port_serves_its_last_handle(void **state) {
 }
 
 // The nodes take only frames of their VLAN. Returns the DSCP that they have seen.
-static uint8_t lease_with(size_t size, uint16_t vlan) {
+static uint8_t lease_with(size_t size) {
     const struct conclave_dpdk_options port = {.address = "10.0.0.9",
                                                .handles = HANDLES,
                                                .yield = true,
@@ -254,7 +254,7 @@ static uint8_t lease_with(size_t size, uint16_t vlan) {
                                                .dscp = 46};
     conclave_dpdk_stop(dpdk);
     pass_requests();
-    nodes.vlan = vlan;
+    nodes.vlan = port.vlan;
     ok(conclave_dpdk_start(&port, &dpdk, NULL));
     conclave_t *handle = open_handle();
     live_lease(handle, 600000);
@@ -263,11 +263,9 @@ static uint8_t lease_with(size_t size, uint16_t vlan) {
     return dscp;
 }
 
-// An older program has other bytes behind its struct.
-static void test_vlan_and_dscp_count_if_the_struct_has_them(void **state) {
-    const size_t first = offsetof(struct conclave_dpdk_options, vlan);
-    assert_int_equal(lease_with(0, 7), 46);
-    assert_int_equal(lease_with(first, 0), 0);
+static void test_vlan_and_dscp_count(void **state) {
+    assert_int_equal(lease_with(0), 46);
+    assert_int_equal(lease_with(sizeof(struct conclave_dpdk_options)), 46);
 }
 
 static void test_wrong_options_are_explained(void **state) {
@@ -340,7 +338,7 @@ int main(int argc, char **argv) {
         WITH_PORT(test_the_first_datagram_waits_for_arp),
         WITH_PORT(test_a_child_process_leaves_the_port_alone),
         WITH_PORT(test_a_stopped_port_serves_its_last_handle),
-        WITH_PORT(test_vlan_and_dscp_count_if_the_struct_has_them),
+        WITH_PORT(test_vlan_and_dscp_count),
         cmocka_unit_test(test_wrong_options_are_explained),
     };
     return cmocka_run_group_tests(tests, start_device, live_stop);

@@ -234,11 +234,13 @@ static void a_timeout_counts_from_the_start_even_after_a_pause(void **state) {
     conclave_close(c);
 }
 
-static void released_counters_keep_their_indices(void **state) {
-    assert_string_equal(conclave_client_counter_name(26), "stale_sequence");
-    assert_string_equal(conclave_client_counter_name(27), "events");
-    assert_string_equal(conclave_client_counter_name(39), "leases_lost");
-    assert_string_equal(conclave_client_counter_name(40), "sends_failed");
+static void each_counter_has_a_name_of_its_own(void **state) {
+    uint32_t count = 0;
+    for (const char *name; (name = conclave_client_counter_name(count)) != NULL; count++) {
+        for (uint32_t i = 0; i < count; i++)
+            assert_string_not_equal(conclave_client_counter_name(i), name);
+    }
+    assert_true(count > 80);
 }
 
 SUITE(client_handles) {
@@ -254,7 +256,7 @@ SUITE(client_handles) {
         cmocka_unit_test(lost_leases_can_always_be_replaced),
         cmocka_unit_test(a_batch_of_many_changes_is_sent_together),
         cmocka_unit_test(a_timeout_counts_from_the_start_even_after_a_pause),
-        cmocka_unit_test(released_counters_keep_their_indices),
+        cmocka_unit_test(each_counter_has_a_name_of_its_own),
         cmocka_unit_test(recipes_work_with_braces),
         cmocka_unit_test(callbacks_may_not_block_on_any),
         cmocka_unit_test(calls_fail_when_no_node_answers),

@@ -78,6 +78,7 @@ static void slow_nodes_in_memory_are_not_blamed_on_disks(void **state) {
         .id = 1,
         .answer = HEALTH_REPORT,
         .report = {.status = {.leader = 1, .role = WIRE_ROLE_LEADER, .flags = WIRE_STATUS_MEMORY},
+                   .release.level_newest = FEATURE_LEVEL_NEWEST,
                    .uncommitted_ms = 60000}};
     health_evaluate(&(struct health_cluster){.groups = &group, .count = 1, .thorough = true},
                     add_sentence, text);

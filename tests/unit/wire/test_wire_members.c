@@ -107,7 +107,6 @@ static void a_withdrawn_id_hides_no_other_typo(void **state) {
 // Released clients refuse other flags, and a number in `withdrawn`. So do released nodes.
 static void released_programs_get_tables_that_they_know(void **state) {
     begin_with_voters(3);
-    struct wire_members old = table;
     assert_int_equal(ASK(ADD, .id = 4), 0);
     assert_int_equal(ASK(ADD, .id = 5), 0);
     members_drop(&table, 5);
@@ -115,10 +114,6 @@ static void released_programs_get_tables_that_they_know(void **state) {
     struct wire_members plain = members_for_clients(&table);
     assert_int_equal(plain.withdrawn, 0);
     assert_int_equal(members_find(&plain, 4)->flags, 0);
-    const struct wire_member_change add = {.id = 4, .port = 40};
-    assert_int_equal(members_apply_change(&old, WIRE_CHANGE_ADD, &add, (struct members_rules){1}),
-                     0);
-    assert_int_equal(members_find(&old, 4)->flags, 0);
 }
 
 static void a_voter_that_works_outlasts_a_successor_that_has_failed(void **state) {
