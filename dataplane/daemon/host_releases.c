@@ -59,8 +59,7 @@ bool host_check_releases(struct host *host, char error[256]) {
     char path[PATH_MAX];
     name_level_file(host, path);
     host->has_level_file = access(path, F_OK) == 0;
-    if (host->has_level_file || !checks_releases(host) || host->config.node.node_count == 1)
-        return true;
+    if (host->has_level_file || !checks_releases(host)) return true;
     struct config config = host->config; // with other seeds than the node will have
     struct node_options *options = &config.node;
     options->port = host->port;

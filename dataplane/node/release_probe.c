@@ -13,6 +13,7 @@ struct probed {
     uint64_t endpoint, nonce;
     bool is_heard;  // a datagram has come from its address
     bool is_recent; // it supports FEATURE_LEVEL_OLDEST_SERVED
+    bool is_old;    // it does not
     // Release 0.1.0 at level 0 ignores hellos. Its leaders and candidates send no cluster UID.
     bool has_sent_hello;
     uint64_t lacked_uid_ns; // its last such frame. 0: none
@@ -23,14 +24,19 @@ struct release_probe {
     const struct node_options *options;
     struct node_memory memory;
     struct gate *gate; // NULL: the node is open
-    uint64_t began_ns, ask_ns;
-    uint16_t too_old;
+    uint64_t began_ns, ask_ns, random;
     uint32_t count;
     struct probed members[RAFT_NODES_MAX];
 };
 
 #define EACH_PROBED(probe, member)                                                                 \
     for (auto member = (probe)->members; member < (probe)->members + (probe)->count; member++)
+
+static struct probed *add_member(struct release_probe *probe, uint16_t id, uint64_t endpoint) {
+    struct probed *member = &probe->members[probe->count++];
+    *member = (struct probed){id, endpoint, random_next(&probe->random) << 16 | id};
+    return member;
+}
 
 struct release_probe *release_probe_open(const struct node_options *options, uint64_t now_ns,
                                          char error[256]) {
@@ -40,12 +46,11 @@ struct release_probe *release_probe_open(const struct node_options *options, uin
     probe->options = options;
     probe->memory = memory;
     probe->began_ns = probe->ask_ns = now_ns;
-    uint64_t random = options->seed;
+    probe->random = options->seed;
     for (uint32_t i = 0; i < options->node_count; i++) {
         const struct node_peer *node = &options->nodes[i];
-        if (node->id == options->id || node->endpoint == 0) continue;
-        uint64_t nonce = random_next(&random) << 16 | node->id;
-        probe->members[probe->count++] = (struct probed){node->id, node->endpoint, nonce};
+        if (node->id != options->id && node->endpoint != 0)
+            (void)add_member(probe, node->id, node->endpoint);
     }
     if (options->security.handshakes == NULL) return probe;
     probe->gate = gate_open(options, &probe->memory, error);
@@ -60,8 +65,15 @@ void release_probe_close(struct release_probe *probe) {
     node_memory_return_all(&memory);
 }
 
+// In the Byzantine mode, the faulty nodes may pose as old ones.
 uint16_t release_probe_too_old(const struct release_probe *probe) {
-    return probe->too_old;
+    const struct node_options *options = probe->options;
+    uint32_t tolerated = options->bft.keys != NULL ? (options->node_count - 1) / 3 : 0, old = 0;
+    EACH_PROBED(probe, member) {
+        old += member->is_old;
+        if (old > tolerated) return member->id;
+    }
+    return 0;
 }
 
 // The question says nothing about this node's disk that the member could act on.
@@ -96,12 +108,11 @@ static bool open_frame(struct release_probe *probe, uint64_t now_ns) {
            gate_admits_plain(probe->gate, now_ns, packet);
 }
 
-static void note_level(struct release_probe *probe, struct probed *member, uint32_t level,
-                       bool is_fresh) {
+static void note_level(struct probed *member, uint32_t level, bool is_fresh) {
     if (level >= FEATURE_LEVEL_OLDEST_SERVED)
         member->is_recent = true;
     else if (is_fresh)
-        probe->too_old = member->id;
+        member->is_old = true;
 }
 
 static void take_frame(struct release_probe *probe, struct probed *member, uint64_t now_ns) {
@@ -112,33 +123,60 @@ static void take_frame(struct release_probe *probe, struct probed *member, uint6
         if (head->type == WIRE_HELLO) {
             const struct wire_hello *hello = (const struct wire_hello *)head;
             member->has_sent_hello = true;
-            note_level(probe, member, hello->level, hello->nonce == member->nonce);
+            note_level(member, hello->level, hello->nonce == member->nonce);
         } else if (head->type == WIRE_BFT_STATE && probe->options->bft.keys != NULL) {
-            note_level(probe, member, ((const struct wire_bft_state *)head)->level, true);
+            note_level(member, ((const struct wire_bft_state *)head)->level, true);
         } else if ((head->type == WIRE_APPEND || head->type == WIRE_VOTE) && frame->counter == 0) {
             member->lacked_uid_ns = now_ns;
         }
     }
 }
 
-// Clients get no answer, and so no ticket that the node would not know.
+static bool has_recent_member(const struct release_probe *probe) {
+    EACH_PROBED(probe, member) {
+        if (member->is_recent) return true;
+    }
+    return false;
+}
+
+// The configuration may lack members that were added later. Their leader sends to this node, and is
+// asked like the others. The members of the Byzantine mode never change.
+static void meet_stranger(struct release_probe *probe, uint64_t now_ns) {
+    const struct wire_frame *frame = (const struct wire_frame *)probe->packet.data;
+    uint64_t endpoint = probe->packet.endpoint;
+    if (probe->options->bft.keys != NULL || probe->count == RAFT_NODES_MAX) return;
+    if (has_recent_member(probe) || !open_frame(probe, now_ns)) return;
+    if (frame->source == 0 || frame->source == probe->options->id) return;
+    add_member(probe, frame->source, endpoint)->is_heard = true;
+}
+
+static struct probed *find_sender(struct release_probe *probe) {
+    EACH_PROBED(probe, member) {
+        if (member->endpoint == probe->packet.endpoint) return member;
+    }
+    return NULL;
+}
+
+// Requests get no answer. A client that gets a ticket here asks for another one when the node runs.
 static void receive(struct release_probe *probe, uint64_t now_ns) {
     struct port *port = probe->options->port;
     struct packet *packet = &probe->packet;
     for (uint32_t i = 0; i < PACKET_BURST && port->ops->rx_burst(port, now_ns, &packet, 1); i++) {
-        EACH_PROBED(probe, member) {
-            if (member->endpoint != packet->endpoint || packet->length == 0) continue;
-            member->is_heard = true;
-            if (open_frame(probe, now_ns)) take_frame(probe, member, now_ns);
-            break;
+        if (packet->length == 0) continue;
+        struct probed *member = find_sender(probe);
+        if (member == NULL) {
+            meet_stranger(probe, now_ns);
+            continue;
         }
+        member->is_heard = true;
+        if (open_frame(probe, now_ns)) take_frame(probe, member, now_ns);
     }
 }
 
 static bool is_awaited(const struct release_probe *probe, const struct probed *member,
                        uint64_t now_ns) {
     uint64_t wait_ns = member->is_heard ? RELEASE_PROBE_HEARD_NS : RELEASE_PROBE_SILENT_NS;
-    return !member->is_recent && now_ns - probe->began_ns < wait_ns;
+    return !member->is_recent && !member->is_old && now_ns - probe->began_ns < wait_ns;
 }
 
 // Stale frames may come at the start, but not for the whole wait.
@@ -152,17 +190,18 @@ bool release_probe_poll(struct release_probe *probe, uint64_t now_ns, uint64_t w
         gate_set_wall_clock(probe->gate, wall_s);
         (void)gate_send_handshakes(probe->gate, now_ns);
     }
-    bool asks = now_ns >= probe->ask_ns, waits = false;
+    bool asks = now_ns >= probe->ask_ns;
     if (asks) probe->ask_ns = now_ns + ASK_AGAIN_NS;
     EACH_PROBED(probe, member) {
         if (asks && is_awaited(probe, member, now_ns)) ask(probe, member, now_ns);
     }
     receive(probe, now_ns);
+    bool waits = !has_recent_member(probe) && now_ns - probe->began_ns < RELEASE_PROBE_SILENT_NS;
     EACH_PROBED(probe, member) {
         if (is_awaited(probe, member, now_ns))
             waits = true;
         else if (has_level_0(probe, member))
-            probe->too_old = member->id;
+            member->is_old = true;
     }
-    return waits && probe->too_old == 0;
+    return waits && release_probe_too_old(probe) == 0;
 }

@@ -1,9 +1,11 @@
 // Finds out whether a member runs a release that is too old, before a node opens its data.
 //
-// The probe borrows the node's port, and sends a WIRE_HELLO to each other configured node.
+// The probe borrows the node's port, and sends a WIRE_HELLO to each other configured node, and to
+// each further node that sends to this one.
 // Only an answer with the question's nonce proves that a member is old, so a stale frame cannot
 // prevent a start. With [security], that answer must be sealed like any other frame of the member.
 // In the Byzantine mode, nodes don't answer, but send their level in each sealed WIRE_BFT_STATE.
+// There, f + 1 nodes must be old, so that the faulty ones cannot prevent a start.
 //
 // A member that is silent counts as stopped. If it appears later, the leader deals with it
 // (raft/serve/level.c, bft/order/validate.c).

@@ -15,8 +15,8 @@ mapfile -t nodes < <(seq "$CLUSTER_NODES")
 last=$CLUSTER_NODES
 directory=$(data_dir 1)
 
-is_refused_start() {
-    expect 1 in_net timeout "$CLUSTER_PATIENCE" "$NEW/dataplane/conclaved" --config "$(cluster_config_file 1)"
+is_refused_start() { # [CONFIGURATION]
+    expect 1 in_net timeout "$CLUSTER_PATIENCE" "$NEW/dataplane/conclaved" --config "${1:-$(cluster_config_file 1)}"
     said 'node [2-4] runs a release before 0.8.0'
     said 'upgrade all nodes to 0.8.0 first, or stop all nodes'
 }
@@ -31,6 +31,13 @@ say "the node writes nothing, and the old release goes on"
 cluster_stop 1
 before=$(contents)
 is_refused_start
+if [ "$2" != bft ]; then
+    say "also if its configuration lists only itself"
+    cluster_wait_leader
+    sed -E 's/^(nodes = 1@[^ ,]+).*/\1/' "$(cluster_config_file 1)" > "$(cluster_config_file 1).alone"
+    lacks '2@' "$(cluster_config_file 1).alone" || die "it lists others"
+    is_refused_start "$(cluster_config_file 1).alone"
+fi
 equal "$(contents)" "$before" "the data directory"
 mv "$directory" "$directory.away"
 is_refused_start

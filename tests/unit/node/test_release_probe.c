@@ -1,5 +1,6 @@
 // What a node concludes about the members' releases before it starts
 // (dataplane/node/release_probe.c). tests/upgrade/too_old.sh has the sealed frames.
+#include "byzantine.h"
 #include "one_fixture.h"
 #include "port/port.h"
 #include "release_probe.h"
@@ -7,7 +8,7 @@
 
 #define OLD (FEATURE_LEVEL_OLDEST_SERVED - 1)
 
-// Node 2 is down. Node 3 replies to each question with this frame.
+// The other nodes are down. Node 3 replies to each question with this frame.
 static struct {
     uint16_t type; // 0: it is down too
     uint8_t level;
@@ -15,7 +16,9 @@ static struct {
     bool has_stale_nonce;
     uint32_t frames; // it sends no more than these
     uint64_t nonce;  // of a question that it has not replied to yet
+    bool has_twin;   // node 2 sends the same frames
 } member;
+static struct node_options options;
 static uint64_t waited_ns;
 
 static uint32_t tx_burst(struct port *port, uint64_t now_ns, struct packet *const *packets,
@@ -30,8 +33,12 @@ static uint32_t rx_burst(struct port *port, uint64_t now_ns, struct packet *cons
                          uint32_t count) {
     struct wire_writer writer;
     if (member.type == 0 || member.nonce == 0 || member.frames == 0) return 0;
-    wire_begin(&writer, packets[0]->data, WIRE_FRAME_MAX, member.cluster, 0, 3);
-    if (member.type == WIRE_HELLO) {
+    bool is_twin = member.has_twin && member.frames % 2 == 0;
+    wire_begin(&writer, packets[0]->data, WIRE_FRAME_MAX, member.cluster, 0, is_twin ? 2 : 3);
+    if (member.type == WIRE_BFT_STATE) {
+        struct wire_bft_state *state = wire_add(&writer, WIRE_BFT_STATE, 0, sizeof *state);
+        state->level = member.level;
+    } else if (member.type == WIRE_HELLO) {
         struct wire_hello *hello = wire_add(&writer, WIRE_HELLO, WIRE_HELLO_ANSWER, sizeof *hello);
         hello->nonce = member.nonce + member.has_stale_nonce;
         hello->level = member.level;
@@ -41,7 +48,7 @@ static uint32_t rx_burst(struct port *port, uint64_t now_ns, struct packet *cons
         append->term = 1;
     }
     packets[0]->length = (uint16_t)wire_finish(&writer);
-    packets[0]->endpoint = member.endpoint;
+    packets[0]->endpoint = is_twin ? one_who(2) : member.endpoint;
     member.nonce = 0;
     member.frames--;
     return 1;
@@ -50,13 +57,7 @@ static uint32_t rx_burst(struct port *port, uint64_t now_ns, struct packet *cons
 static uint16_t find_too_old(void) {
     static const struct port_ops ops = {rx_burst, tx_burst};
     static struct port port = {&ops};
-    const struct node_options options = {
-        .cluster = ONE_CLUSTER,
-        .id = ONE_ID,
-        .node_count = 3,
-        .nodes = {{1, one_who(1)}, {2, one_who(2)}, {3, one_who(3)}},
-        .seed = 1,
-        .port = &port};
+    options.port = &port;
     char error[256];
     struct release_probe *probe = release_probe_open(&options, SECOND_NS, error);
     assert_non_null(probe);
@@ -68,6 +69,11 @@ static uint16_t find_too_old(void) {
 
 static int set_up(void **state) {
     member = (typeof(member)){WIRE_HELLO, OLD, ONE_CLUSTER, one_who(3), .frames = UINT32_MAX};
+    options = (struct node_options){.cluster = ONE_CLUSTER,
+                                    .id = ONE_ID,
+                                    .node_count = 3,
+                                    .nodes = {{1, one_who(1)}, {2, one_who(2)}, {3, one_who(3)}},
+                                    .seed = 1};
     return 0;
 }
 
@@ -105,6 +111,26 @@ static void a_leader_that_knows_no_hello_is_old(void **state) {
     assert_int_equal(find_too_old(), 0);
 }
 
+static void an_old_leader_counts_although_it_is_not_listed(void **state) {
+    options.node_count = 1;
+    member.nonce = 1; // its first frame comes without a question
+    assert_int_equal(find_too_old(), 3);
+    member.level = FEATURE_LEVEL_OLDEST_SERVED;
+    member.nonce = 1;
+    assert_int_equal(find_too_old(), 0);
+    assert_true(waited_ns < RELEASE_PROBE_SILENT_NS);
+}
+
+static void one_faulty_node_of_four_prevents_no_start(void **state) {
+    static max_align_t keys; // the probe only asks whether the node has some
+    options.bft.keys = (void *)&keys;
+    options.nodes[options.node_count++] = (struct node_peer){4, one_who(4)};
+    member.type = WIRE_BFT_STATE;
+    assert_int_equal(find_too_old(), 0);
+    member.has_twin = true;
+    assert_int_equal(find_too_old(), 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 SUITE(release_probe) {
@@ -115,6 +141,8 @@ SUITE(release_probe) {
         TEST(another_cluster_does_not_count),
         TEST(another_address_does_not_count),
         TEST(a_leader_that_knows_no_hello_is_old),
+        TEST(an_old_leader_counts_although_it_is_not_listed),
+        TEST(one_faulty_node_of_four_prevents_no_start),
     };
     return cmocka_run_group_tests_name("release_probe", tests, NULL, NULL);
 }
