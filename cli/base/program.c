@@ -82,8 +82,17 @@ static int require(struct cli *cli, const struct program *program) {
     return program == cli->program ? -1 : refuse(program, become(cli, program));
 }
 
+// The other programs contain DPDK, and base/processor.c ends them on an old processor.
+static bool processor_suffices(void) {
+#if defined(__x86_64__)
+    return __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("popcnt");
+#else
+    return true;
+#endif
+}
+
 int program_prefer(struct cli *cli, const struct program *program) {
-    if (program == cli->program) return -1;
+    if (program == cli->program || !processor_suffices()) return -1;
     int error = become(cli, program);
     return error == ENOENT ? -1 : refuse(program, error);
 }
