@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_ALARM_H
 #define CONCLAVE_ALARM_H
 
-#include <stdbool.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 

@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_DURATION_H
 #define CONCLAVE_DURATION_H
 
-#include <stdbool.h>
 #include <stdckdint.h>
 #include <stdint.h>
 #include <string.h>

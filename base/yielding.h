@@ -12,7 +12,6 @@
 #define CONCLAVE_YIELDING_H
 
 #include <sched.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_SECURITY_AUTHORITY_H
 #define CONCLAVE_SECURITY_AUTHORITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "voters.h"

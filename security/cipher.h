@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_SECURITY_CIPHER_H
 #define CONCLAVE_SECURITY_CIPHER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

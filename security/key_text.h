@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_SECURITY_KEY_TEXT_H
 #define CONCLAVE_SECURITY_KEY_TEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -9,7 +9,6 @@
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <stdbool.h>
 
 struct openssl {
 #define FUNCTION(name) __typeof__(name) *(name);

@@ -8,8 +8,6 @@
 #ifndef CONCLAVE_SEALED_H
 #define CONCLAVE_SEALED_H
 
-#include <stdbool.h>
-
 #include "conclave_ops.h"
 
 #define SEALED_VERSION 2u

@@ -9,7 +9,6 @@
 #ifndef CONCLAVE_DISK_H
 #define CONCLAVE_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -28,7 +28,6 @@
 #ifndef CONCLAVE_STORE_H
 #define CONCLAVE_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

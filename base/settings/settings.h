@@ -9,7 +9,6 @@
 #ifndef CONCLAVE_SETTINGS_H
 #define CONCLAVE_SETTINGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -9,7 +9,6 @@
 #ifndef CONCLAVE_CLI_ARGS_H
 #define CONCLAVE_CLI_ARGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

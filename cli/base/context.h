@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_CLI_CONTEXT_H
 #define CONCLAVE_CLI_CONTEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "args.h"

@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_CLI_LEXER_H
 #define CONCLAVE_CLI_LEXER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct token {

@@ -15,7 +15,6 @@
 #define CONCLAVE_CLI_OUTPUT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

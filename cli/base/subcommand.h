@@ -7,7 +7,6 @@
 #ifndef CONCLAVE_CLI_SUBCOMMAND_H
 #define CONCLAVE_CLI_SUBCOMMAND_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "args.h"

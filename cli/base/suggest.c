@@ -3,7 +3,6 @@
 // one mistake in three letters, or if it begins with the typed text.
 #include "suggest.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

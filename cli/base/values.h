@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_CLI_VALUES_H
 #define CONCLAVE_CLI_VALUES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,8 +4,6 @@
 #ifndef CONCLAVE_CLI_DESCENDANTS_H
 #define CONCLAVE_CLI_DESCENDANTS_H
 
-#include <stdbool.h>
-
 struct posix_job { // the session and the process group of a process, as /proc shows them
     long session, group;
 };

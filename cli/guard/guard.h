@@ -18,7 +18,6 @@
 #ifndef CONCLAVE_CLI_GUARD_H
 #define CONCLAVE_CLI_GUARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

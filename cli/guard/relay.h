@@ -17,7 +17,6 @@
 #ifndef CONCLAVE_CLI_RELAY_H
 #define CONCLAVE_CLI_RELAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define RELAY_WAIT_MS 100u

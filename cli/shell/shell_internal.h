@@ -3,7 +3,6 @@
 #define CONCLAVE_CLI_SHELL_INTERNAL_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>

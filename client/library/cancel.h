@@ -5,7 +5,6 @@
 #define CONCLAVE_CLIENT_CANCEL_H
 
 #include <pthread.h>
-#include <stdbool.h>
 
 static inline int cancel_postpone(bool needed) {
     int before = PTHREAD_CANCEL_DISABLE;

@@ -6,7 +6,6 @@
 #define CONCLAVE_CLIENT_SIZED_H
 
 #include <conclave.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define SIZED_BYTES_MAX 4096u

@@ -15,7 +15,6 @@
 #define CONCLAVE_CONTAINERS_POOL_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -12,7 +12,6 @@
 #ifndef CONCLAVE_CONTAINERS_TREE_H
 #define CONCLAVE_CONTAINERS_TREE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

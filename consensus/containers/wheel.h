@@ -15,7 +15,6 @@
 #ifndef CONCLAVE_CONTAINERS_WHEEL_H
 #define CONCLAVE_CONTAINERS_WHEEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,6 @@
 #ifndef CONCLAVE_MACHINE_JOURNAL_H
 #define CONCLAVE_MACHINE_JOURNAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

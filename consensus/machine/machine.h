@@ -23,7 +23,6 @@
 #ifndef CONCLAVE_MACHINE_H
 #define CONCLAVE_MACHINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

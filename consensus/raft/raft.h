@@ -47,7 +47,6 @@
 #ifndef CONCLAVE_RAFT_H
 #define CONCLAVE_RAFT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_ACTIVITY_H
 #define CONCLAVE_ACTIVITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

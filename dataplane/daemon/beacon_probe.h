@@ -11,7 +11,6 @@
 #define CONCLAVE_BEACON_PROBE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define BEACON_PROBE_SLOTS 64u

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_CONFIG_H
 #define CONCLAVE_CONFIG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

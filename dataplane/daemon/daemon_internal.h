@@ -3,7 +3,6 @@
 #define CONCLAVE_DATAPLANE_DAEMON_INTERNAL_H
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
 #define CONCLAVE_HARDEN_H
 
 #include <signal.h>
-#include <stdbool.h>
 
 // Tells a thread to drop its capabilities. No thread may block it before harden_process().
 #define HARDEN_SIGNAL SIGRTMIN

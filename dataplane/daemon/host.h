@@ -10,8 +10,6 @@
 #ifndef CONCLAVE_HOST_H
 #define CONCLAVE_HOST_H
 
-#include <stdbool.h>
-
 #include "base.h"
 #include "config.h"
 #include "port/port.h"

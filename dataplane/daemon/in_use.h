@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_IN_USE_H
 #define CONCLAVE_IN_USE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 bool in_use_directory(const char *data_dir); // changes nothing in the directory

@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_PLACEMENT_H
 #define CONCLAVE_PLACEMENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 // The NUMA node of a CPU. -1: there is none, or the operator has chosen a policy with numactl.

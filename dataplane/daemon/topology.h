@@ -23,7 +23,6 @@
 #ifndef CONCLAVE_TOPOLOGY_H
 #define CONCLAVE_TOPOLOGY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

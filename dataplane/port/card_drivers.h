@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_CARD_DRIVERS_H
 #define CONCLAVE_CARD_DRIVERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct driver {

@@ -11,7 +11,6 @@
 #ifndef CONCLAVE_CARD_HEALTH_H
 #define CONCLAVE_CARD_HEALTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct card_reading {

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_DPDK_DEVICE_H
 #define CONCLAVE_DPDK_DEVICE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <rte_ethdev.h>

@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_DPDK_EAL_H
 #define CONCLAVE_DPDK_EAL_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "logging.h"

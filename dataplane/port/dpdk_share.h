@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_DPDK_SHARE_H
 #define CONCLAVE_DPDK_SHARE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <rte_mbuf.h>

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_INTERFACE_H
 #define CONCLAVE_INTERFACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node_report.h"

@@ -14,7 +14,6 @@
 #ifndef CONCLAVE_NET_FRAME_H
 #define CONCLAVE_NET_FRAME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "address.h"

@@ -21,7 +21,6 @@
 #define CONCLAVE_NET_NEIGHBOURS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

@@ -9,7 +9,6 @@
 #define CONCLAVE_PORT_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "counters.h"

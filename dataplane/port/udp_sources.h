@@ -8,7 +8,6 @@
 #define CONCLAVE_UDP_SOURCES_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct udp_sources;

@@ -3,8 +3,6 @@
 #ifndef CONCLAVE_BACKUP_PARTS_H
 #define CONCLAVE_BACKUP_PARTS_H
 
-#include <stdbool.h>
-
 #include "local_backup.h"
 
 struct backup_parts {

@@ -16,7 +16,6 @@
 #ifndef CONCLAVE_RECOVERY_H
 #define CONCLAVE_RECOVERY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "conclave_ops.h"

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_GATEWAY_PROGRAM_INTERNAL_H
 #define CONCLAVE_GATEWAY_PROGRAM_INTERNAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "consul/consul.h"

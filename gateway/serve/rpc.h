@@ -13,7 +13,6 @@
 #define CONCLAVE_GATEWAY_RPC_H
 
 #include <protobuf-c/protobuf-c.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "common/arrival.h"

@@ -209,10 +209,9 @@ struct conclave_receipt {
 // CONCLAVE_LIMIT. A shared agent lets up to a million calls, or 256 MiB, wait in their order. An
 // acquire waits only behind acquires of the same name. If the cluster is silent, calls end with
 // CONCLAVE_TIMEOUT at most twice the timeout after their wait_ms.
-enum conclave_status conclave_agent_start(conclave_agent_t *agent,
-                                          const struct conclave_agent_call *call,
-                                          struct conclave_receipt *receipt)
-    CONCLAVE_SIZED(conclave_agent_start);
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_agent_start(conclave_agent_t *agent, const struct conclave_agent_call *call,
+                     struct conclave_receipt *receipt) CONCLAVE_SIZED(conclave_agent_start);
 // Try this before you start an acquire with keep_ms. CONCLAVE_OK: the lock was kept, and the item
 // is a grant already, without a DONE. After any other status, nothing has happened.
 enum conclave_status conclave_agent_reuse(conclave_agent_t *agent,

@@ -114,8 +114,9 @@ struct conclave_request {
 // `done` will receive the result. Otherwise `done` is never called: CONCLAVE_BAD_REQUEST (the operation is
 // unknown, or a field is missing, out of range or not expected), _TOO_LARGE (the value is too long), or
 // what the _start function of the operation returns, such as _LIMIT, _BUSY, _OTHER_THREAD or _CLOSED.
-enum conclave_status conclave_call(conclave_t *handle, const struct conclave_request *request,
-                                   conclave_done_fn done, void *context)
+CONCLAVE_MUST_CHECK enum conclave_status conclave_call(conclave_t *handle,
+                                                       const struct conclave_request *request,
+                                                       conclave_done_fn done, void *context)
     CONCLAVE_SIZED(conclave_call);
 
 #ifdef __cplusplus

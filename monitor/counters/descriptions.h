@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_COUNTER_DESCRIPTIONS_H
 #define CONCLAVE_COUNTER_DESCRIPTIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct counter_description {

@@ -5,7 +5,6 @@
 #define CONCLAVE_GSO_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -36,7 +36,6 @@
 #ifndef CONCLAVE_REGISTRY_FORMAT_H
 #define CONCLAVE_REGISTRY_FORMAT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

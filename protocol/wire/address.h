@@ -14,8 +14,6 @@
 #ifndef CONCLAVE_ADDRESS_H
 #define CONCLAVE_ADDRESS_H
 
-#include <stdbool.h>
-
 #include "conclave_wire.h"
 
 #define ENDPOINT_CHANNEL     (1ull << 56)

@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_WIRE_BYZANTINE_H
 #define CONCLAVE_WIRE_BYZANTINE_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "conclave_ops.h"

@@ -10,7 +10,6 @@
 #ifndef CONCLAVE_COMMAND_PACK_H
 #define CONCLAVE_COMMAND_PACK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

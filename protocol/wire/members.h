@@ -3,8 +3,6 @@
 #ifndef CONCLAVE_MEMBERS_H
 #define CONCLAVE_MEMBERS_H
 
-#include <stdbool.h>
-
 #include "conclave_ops.h"
 
 // Is this a table that a leader may have written?

@@ -5,7 +5,6 @@
 #ifndef CONCLAVE_NODE_REPORT_H
 #define CONCLAVE_NODE_REPORT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

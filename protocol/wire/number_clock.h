@@ -8,7 +8,6 @@
 #define CONCLAVE_NUMBER_CLOCK_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_OPERATIONS_H
 #define CONCLAVE_OPERATIONS_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base.h"

@@ -5,8 +5,6 @@
 #ifndef CONCLAVE_PATH_H
 #define CONCLAVE_PATH_H
 
-#include <stdbool.h>
-
 #include "wire.h"
 
 #define PATH_NARROW_MAX 1024u // the longest frame that travels whole on a narrow path

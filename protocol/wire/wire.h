@@ -7,7 +7,6 @@
 #define CONCLAVE_WIRE_CODEC_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #ifndef CONCLAVE_LOAD_LATENCY_H
 #define CONCLAVE_LOAD_LATENCY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LATENCY_STEP_BITS 7u

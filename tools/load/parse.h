@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_LOAD_PARSE_H
 #define CONCLAVE_LOAD_PARSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef CONCLAVE_QUALIFY_SPREAD_H
 #define CONCLAVE_QUALIFY_SPREAD_H
 
-#include <stdbool.h>
-
 #include "base.h"
 
 enum point { // the percentiles that are reported

@@ -3,8 +3,6 @@
 #ifndef CONCLAVE_REMOTE_ENDPOINTS_H
 #define CONCLAVE_REMOTE_ENDPOINTS_H
 
-#include <stdbool.h>
-
 #include "names.h"
 
 #define ENDPOINTS_MAX        9u

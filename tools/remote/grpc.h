@@ -4,7 +4,6 @@
 #ifndef CONCLAVE_REMOTE_GRPC_H
 #define CONCLAVE_REMOTE_GRPC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "byte_array.h"

@@ -5,7 +5,6 @@
 #define CONCLAVE_REMOTE_TCP_H
 
 #include <poll.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "endpoints.h"

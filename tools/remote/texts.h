@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_REMOTE_TEXTS_H
 #define CONCLAVE_REMOTE_TEXTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #define CONCLAVE_TUNE_TEXT_H
 
 #include <sched.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef CONCLAVE_CLIENT_CLIST_H
 #define CONCLAVE_CLIENT_CLIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

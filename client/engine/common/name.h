@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_CLIENT_COMMON_NAME_H
 #define CONCLAVE_CLIENT_COMMON_NAME_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "conclave_ops.h"

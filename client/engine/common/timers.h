@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_CLIENT_TIMERS_H
 #define CONCLAVE_CLIENT_TIMERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

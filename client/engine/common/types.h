@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_CLIENT_COMMON_TYPES_H
 #define CONCLAVE_CLIENT_COMMON_TYPES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

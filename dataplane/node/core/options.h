@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_NODE_OPTIONS_H
 #define CONCLAVE_NODE_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef CONCLAVE_NODE_PACERS_H
 #define CONCLAVE_NODE_PACERS_H
 
-#include <stdbool.h>
-
 #include "base.h"
 
 #define PACERS_MAX 256u

@@ -9,7 +9,6 @@
 #ifndef CONCLAVE_WRITE_BUDGET_H
 #define CONCLAVE_WRITE_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { WRITE_BUDGET_AUTO, WRITE_BUDGET_OFF }; // any other setting is writes per second

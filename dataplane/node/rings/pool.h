@@ -4,7 +4,6 @@
 #define CONCLAVE_STAGE_POOL_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "packet.h"

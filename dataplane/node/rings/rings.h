@@ -8,7 +8,6 @@
 #ifndef CONCLAVE_STAGE_RINGS_H
 #define CONCLAVE_STAGE_RINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <rte_ring.h>

@@ -17,7 +17,7 @@ void service_on_message(struct service *service, struct wire_head *head, uint64_
         return;
     }
     core_count(service->core, CONSENSUS_COUNT_REQUESTS, 1);
-    uint16_t verdict = wire_request_check(request, head->length, false);
+    enum wire_status_code verdict = wire_request_check(request, head->length, false);
     if (verdict != WIRE_OK) {
         service_refuse(service, endpoint, request, verdict, CONSENSUS_COUNT_BAD_REQUEST);
     } else if (service->core->options.group != 0 &&

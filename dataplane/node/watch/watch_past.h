@@ -9,7 +9,6 @@
 #ifndef CONCLAVE_WATCH_PAST_H
 #define CONCLAVE_WATCH_PAST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "conclave_ops.h"

@@ -26,7 +26,6 @@
 #ifndef CONCLAVE_WATCH_TABLE_H
 #define CONCLAVE_WATCH_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

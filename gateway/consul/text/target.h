@@ -3,7 +3,6 @@
 #define CONCLAVE_GATEWAY_CONSUL_TARGET_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define CONSUL_PARAMETERS_MAX 64u // each takes far more memory than its text

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_GATEWAY_CLUSTER_H
 #define CONCLAVE_GATEWAY_CLUSTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/bytes.h"

@@ -2,8 +2,6 @@
 #ifndef CONCLAVE_GATEWAY_ARRIVAL_H
 #define CONCLAVE_GATEWAY_ARRIVAL_H
 
-#include <stdbool.h>
-
 struct arrival {
     bool with_tls;
     bool is_loopback, is_ipv6; // the gateway's end of the connection

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_GATEWAY_BYTES_H
 #define CONCLAVE_GATEWAY_BYTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_GATEWAY_METRICS_H
 #define CONCLAVE_GATEWAY_METRICS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "../../protocol/registry/registry_warnings.h"

@@ -14,7 +14,6 @@
 #define CONCLAVE_GATEWAY_SHARE_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

@@ -6,7 +6,6 @@
 #define CONCLAVE_GATEWAY_TRIALS_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"

@@ -6,7 +6,6 @@
 #ifndef CONCLAVE_GATEWAY_REDIS_WATCHDOG_H
 #define CONCLAVE_GATEWAY_REDIS_WATCHDOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 bool watchdog_open(void); // false: the system has refused a timer

@@ -4,7 +4,6 @@
 #ifndef CONCLAVE_IMPORT_EVENTS_H
 #define CONCLAVE_IMPORT_EVENTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct event {

@@ -3,7 +3,6 @@
 #ifndef CONCLAVE_IMPORT_ORDER_H
 #define CONCLAVE_IMPORT_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct order_event {

@@ -10,8 +10,6 @@
 #ifndef CONCLAVE_NODE_PREFERENCE_H
 #define CONCLAVE_NODE_PREFERENCE_H
 
-#include <stdbool.h>
-
 #include "base.h"
 #include "conclave_ops.h"
 

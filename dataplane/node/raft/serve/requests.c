@@ -22,7 +22,7 @@ static bool leads_for(struct raft_service *service, uint64_t endpoint,
                        CONSENSUS_COUNT_NOT_LEADER);
         return false;
     }
-    uint16_t verdict = check_feature_level(service, request);
+    enum wire_status_code verdict = check_feature_level(service, request);
     if (verdict != WIRE_OK)
         service_refuse(service->shared, endpoint, request, verdict,
                        verdict == WIRE_BUSY ? CONSENSUS_COUNT_BUSY_LOG

@@ -17,7 +17,6 @@
 #ifndef CONCLAVE_STAGE_TRACE_H
 #define CONCLAVE_STAGE_TRACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base.h"
