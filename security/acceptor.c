@@ -292,7 +292,7 @@ static void send_reset(struct acceptor *acceptor, uint64_t to, uint64_t channel,
     acceptor->options.send(acceptor->options.context, to, &reset, sizeof reset);
 }
 
-// False: the channel has ended. Older releases would use its keys for more than CHANNEL_FRAMES.
+// False: the channel has ended.
 static bool recheck_ticket(struct acceptor *acceptor, uint64_t now_ns, struct accepted *one) {
     enum ticket_standing standing =
         ticket_evaluate(&acceptor->keys, one->origin, wall_clock_s(acceptor));

@@ -24,6 +24,7 @@ struct handshake_grant { // the only data that a node sends over TLS
     uint64_t extra_bytes;
     uint8_t extra[HANDSHAKE_EXTRA_MAX];
 };
+// Version 1 lets a node ask a member that is too old for its level (release_probe.h).
 static inline size_t handshake_grant_bytes(const struct handshake_grant *grant, uint8_t version) {
     if (version < 2) return offsetof(struct handshake_grant, extra_bytes);
     return offsetof(struct handshake_grant, extra) +

@@ -83,7 +83,7 @@ struct sealed_reset {
 };
 
 // A node sends this as the first byte of its KNOCK. A node with a certificate answers with the same
-// flag in its COOKIE. Older releases ignore the byte, but would drop a COOKIE with the flag.
+// flag in its COOKIE.
 #define SEALED_BETWEEN_NODES 1u
 // The same for a client with a pre-shared key, and a node that accepts no such keys. The flag only
 // chooses the text of an error.

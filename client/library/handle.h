@@ -298,9 +298,6 @@ enum conclave_status handle_started(conclave_t *handle, const struct handle_targ
 // Does all these steps for engine_start(), and takes the guard.
 enum conclave_status handle_start(conclave_t *handle, const struct engine_call *engine_call,
                                   conclave_done_fn done, void *context);
-static inline bool handle_call_is_dropped(const struct handle_call *call) {
-    return call->abandoned || (call->waiter != 0 && call->context == NULL);
-}
 // Drops the blocking calls and watches of a thread that will not return to them, because its stack
 // may get reused. 0: of all threads.
 void handle_drop_blocking(conclave_t *handle, pthread_t thread);

@@ -105,7 +105,7 @@ struct registry_entry {
     uint64_t zookeeper_prefix, zookeeper_limits;
     // The same of [consul] prefix, and of its `datacenter`, `body` and `min_ttl`
     uint64_t consul_prefix, consul_limits;
-    uint64_t has_jumped; // 1: its machine's clock has jumped ahead. Release 0.7.0 does not say
+    uint64_t has_jumped; // 1: its machine's clock has jumped ahead
     uint32_t address_count;
     struct registry_address addresses[REGISTRY_ADDRESSES_MAX]; // the preferred one first
 };
@@ -127,7 +127,7 @@ struct registry_clock {
     int64_t cluster_ns, day_ns, slew_ns;
     int64_t doubt_ns; // at most so much time went uncounted, in all changes of the term together
     // How far the clock has jumped forward only because machines' clocks said so, and the time of
-    // day after the last such jump. Release 0.7.0 drops both.
+    // day after the last such jump.
     int64_t followed_ns, followed_at_ns;
 };
 #define REGISTRY_SLEW_DIVISOR 2000 // the clock gains or loses one part in so many

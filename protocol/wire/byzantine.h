@@ -152,10 +152,10 @@ struct wire_bft_offer { // the snapshots that the sender has or can confirm
     struct wire_head head;
     struct bft_checkpoint stored;    // the sender can send this one
     struct bft_checkpoint hashed[2]; // the last two that the sender has computed
-    struct wire_bft_room room;       // left out if both are UINT32_MAX, as always below level 13
+    struct wire_bft_room room;       // left out if both are UINT32_MAX
 };
 #define WIRE_BFT_OFFER_SHORT (sizeof(struct wire_bft_offer) - sizeof(struct wire_bft_room))
-static_assert(WIRE_BFT_OFFER_SHORT == 368, "as in release 0.6.0");
+static_assert(WIRE_BFT_OFFER_SHORT == 368, "no padding");
 
 #define WIRE_BFT_CHUNK_BYTES 1368u
 struct wire_bft_chunk { // asks for parts of a snapshot's block, or is followed by one of them

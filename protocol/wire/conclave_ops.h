@@ -297,7 +297,7 @@ enum wire_table {
 // perhaps several times, and its events go to the address of the lease's last request with that
 // flag.
 //
-// From FEATURE_END_NOTICES on, a holder also gets the following. Older clients ignore them.
+// A holder also gets the following.
 //   WIRE_NO_LEASE       Another session than the grant's has revoked the lease.
 //   WIRE_LEASE_EXPIRED  Only with WIRE_ACQUIRE_LISTEN: the lease has expired.
 //   WIRE_STALE_TOKEN    Only with WIRE_ACQUIRE_LISTEN: another session than the grant's has released
@@ -595,8 +595,8 @@ struct wire_precedence { // a member's rank, and why it does not lead yet
 struct wire_member_list { // the answer to MEMBER_CHANGE
     struct wire_members members;
     struct wire_progress progress[WIRE_MEMBERS_MAX];
-    uint64_t at_old_address; // bit i stands for members.list[i]. Earlier releases end before it
-    struct wire_precedence precedence[WIRE_MEMBERS_MAX]; // release 0.7.0 ends before it
+    uint64_t at_old_address; // bit i stands for members.list[i]
+    struct wire_precedence precedence[WIRE_MEMBERS_MAX];
     uint32_t reserved;
 };
 static_assert(sizeof(struct wire_member_list) == 568, "no padding");
@@ -672,7 +672,7 @@ enum wire_access {    // the `mode` of ACCESS_CHANGE. The first two also are tha
     WIRE_ACCESS_REVOKE,
     WIRE_ACCESSES
 };
-enum wire_list { // the further modes of ACCESS_LIST. Earlier releases answer BAD_REQUEST
+enum wire_list {                                   // the further modes of ACCESS_LIST
     WIRE_LIST_STANDING = WIRE_ACCESS_IDENTITY + 1, // answers the name's wire_standing
     WIRE_LIST_REVOCATIONS, // answers a wire_revocation and the next `page`, or NOT_FOUND
     WIRE_LIST_LEASES, // answers ids of the name's leases, in pages like LEASE_LIST. It may be removed
@@ -788,7 +788,7 @@ enum wire_wait : uint16_t {
 };
 
 #define WIRE_HEALTH_NODES 9u
-struct wire_health { // follows wire_status in the answer to STATUS; not sent by the first release
+struct wire_health {      // follows wire_status in the answer to STATUS
     uint64_t cluster_uid; // 0: unknown
     uint64_t disk;        // id of this node's data directory
     uint32_t level;       // feature level of the cluster
@@ -800,13 +800,12 @@ struct wire_health { // follows wire_status in the answer to STATUS; not sent by
 };
 static_assert(sizeof(struct wire_health) == 64, "health is 64 bytes");
 
-struct wire_certificate {    // follows wire_health if the node has one; not sent by older releases
+struct wire_certificate {    // follows wire_health if the node has one
     uint64_t begin_s, end_s; // since 1970
 };
 static_assert(sizeof(struct wire_certificate) == 16, "no padding");
 // A node with a DPDK port adds the states of its links, as text: "NAME=STATE,NAME=STATE". If it has no
-// certificate, this end_s comes before the text. Older clients take it for a certificate that never
-// ends.
+// certificate, this end_s comes before the text.
 #define WIRE_NO_CERTIFICATE UINT64_MAX
 
 #define WIRE_RELEASE_HOLDS 1u // flags: the node holds the feature level until an operator confirms

@@ -99,7 +99,7 @@ struct wire_head {
 };
 static_assert(sizeof(struct wire_head) == 8, "message head is 8 bytes");
 
-// The first message of a frame with requests, from FEATURE_PACED_FRAMES on. With a gateway's own
+// The first message of a frame with requests. With a gateway's own
 // credentials, the message tells the node the secret. With those of a user, the secret shows that
 // this gateway has applied the user's quota, so the node does not. A password alone would not show
 // that.

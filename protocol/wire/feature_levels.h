@@ -37,11 +37,8 @@ enum feature {
     FEATURE_RELEASE_NOTICES = 7,     // a holder learns that another client has released its grant
     FEATURE_GROWTH_RULES = 7,        // full disks stop only what enlarges the state
     FEATURE_EXACT_DECISION_ROOM = 7, // a refused decision adds no room for keys
-    FEATURE_UNHEARD_MEMBERS = 7,     // the id of a member that never ran stays free
-    FEATURE_FRAME_TARGETS = 7, // frames and hellos between nodes name the node that they are for
 
     FEATURE_FINAL_REVOCATION = 8, // revocations only widen, are kept, and can name a fingerprint
-    FEATURE_RANDOM_KEYS = 8,      // all members open tickets that are not sealed with the secret
 
     FEATURE_WHOLE_QUOTAS = 8, // quotas count all room that an identity takes
     FEATURE_LEASE_RIGHTS =
@@ -51,7 +48,6 @@ enum feature {
     FEATURE_BACKUP_PERMISSION = 9, // a role can have WIRE_MAY_BACKUP
 
     FEATURE_COMMITS = 10, // everything in commit.h and feed.h
-    FEATURE_REPORTS = 10, // all members answer WIRE_REPORT
 
     FEATURE_PUT_ANEW = 11, // WIRE_STEP_ANEW
 
@@ -66,21 +62,15 @@ enum feature {
     FEATURE_SHARED_KEYS = 13,     // shared keys can be changed, and can have a scope
     FEATURE_VALUE_RESERVE = 13,   // new large values leave room to replace the others
     FEATURE_TOLD_QUOTAS = 13,     // WIRE_OP_RIGHTS tells the caller's quotas
-    FEATURE_MIXED_HASH = 13,      // `members` of a WIRE_HELLO tells {1, 4} from {2, 3}
     FEATURE_PACKS = 13,           // a log entry can have several commands, see command_pack.h
 
-    FEATURE_DEFERRED_FOLLOWERS = 13, // WIRE_APPEND_DEFERRABLE
-
-    FEATURE_SNAPSHOT_EDITIONS = 13, // chunks have wire_snapshot.edition
     FEATURE_BFT_STATE_LIMIT = 13,   // the Byzantine mode has FEATURE_STATE_LIMIT too
     FEATURE_VOTED_CHECKPOINTS = 13, // backups refuse an early BFT_ENTRY_CHECKPOINT; none is ignored
 
     FEATURE_PINNED_VALUES = 14, // a transaction can return each value that it removes
     FEATURE_KEEP_OWNER = 14,    // WIRE_STEP_KEEP_OWNER
     FEATURE_LOG_SIZES = 14,     // followers tell their leader how much their logs can hold
-    FEATURE_PACED_FRAMES = 14,  // WIRE_PACED
     FEATURE_BACKUP_DATE = 14,   // WIRE_OP_BACKUP_SAVED
-    FEATURE_BOOTSTRAP = 14,     // the nodes' release has [cluster] bootstrap
     FEATURE_RANKS = 14,         // WIRE_CHANGE_RANK
 };
 

@@ -26,7 +26,7 @@ struct wire_barrier {                  // the answer to BARRIER
 static_assert(sizeof(struct wire_barrier) == 64, "no padding");
 #define WIRE_BARRIER_FULL   1u // flags: no room for another key, or value of a size in use
 #define WIRE_BARRIER_CLOSED 2u // flags: no lock is granted yet, after a restore with a lock-delay
-#define WIRE_BARRIER_ANEW   4u // flags: the cluster has FEATURE_PUT_ANEW
+#define WIRE_BARRIER_ANEW   4u // flags: FEATURE_PUT_ANEW. Only the gateways of 0.8.0 read it
 // In the Byzantine mode, nodes of two releases must give the same answer.
 #define WIRE_BARRIER_LEVEL_MIN 13u
 

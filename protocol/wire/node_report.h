@@ -1,7 +1,7 @@
 // A report: what a node says about itself for monitoring. It has no names or values of clients.
 //
 // Clients ask for it with WIRE_OP_REPORT. A node with a status port asks the other members with
-// WIRE_REPORT. Later releases may add to its end, and release 0.1.0 answers neither question.
+// WIRE_REPORT. Later releases may add to its end.
 #ifndef CONCLAVE_NODE_REPORT_H
 #define CONCLAVE_NODE_REPORT_H
 
@@ -53,7 +53,7 @@ struct wire_trust {            // zeros without [security]
     uint64_t issuers, trusted; // sets of authorities: above its certificate, and those it accepts
 };
 
-enum wire_risk { // bits. Only the first group reports them. Release 0.7.0 has only the first one
+enum wire_risk {                     // bits. Only the first group reports them
     WIRE_RISK_BAD_CERTIFICATE = 1,   // the node cannot use what [security] credentials contains now
     WIRE_RISK_FILES_DELETED = 2,     // an open file is no longer in the node's data directory
     WIRE_RISK_DATA_IN_MEMORY = 4,    // in spite of durability = disk
@@ -79,20 +79,16 @@ struct wire_report {
     struct wire_members members; // version 0: without addresses
     // For members.list. A follower of Raft says only which ones are silent.
     struct wire_follower followers[WIRE_MEMBERS_MAX];
-    // Before release 0.7.0, a report ends here. The rest is then read as zeros.
     struct wire_trust trust;
     uint32_t wall_s;          // with [security]: its machine's clock, since 1970
     uint32_t risks;           // bits of enum wire_risk
     struct wire_fill records; // the usage of WIRE_FILL_RECORDS
     uint32_t backup_age_s;    // since the node has sent the end of a backup. 0: not since its start
-    uint32_t last_backup_s;   // the cluster's, since 1970. Release 0.7.0: an age in ms in these two
-    // The reports of release 0.7.0 end here.
+    uint32_t last_backup_s;   // the cluster's, since 1970
     // The node's newest token or revision, if that is ahead of its clock (number_clock.h). Or 0.
     uint64_t ahead_number;
 };
 static_assert(sizeof(struct wire_report) == 1024, "no padding, and it fits a value");
-#define WIRE_REPORT_BYTES_MIN 976u
-static_assert(offsetof(struct wire_report, trust) == WIRE_REPORT_BYTES_MIN, "as in release 0.6.0");
 
 // The result's limit is 0 if the node does not report this table.
 static inline struct wire_fill wire_report_fill(const struct wire_report *report,
@@ -102,9 +98,9 @@ static inline struct wire_fill wire_report_fill(const struct wire_report *report
 
 // False: the bytes are not a report. Its other numbers can have any value.
 static inline bool wire_report_read(struct wire_report *report, const void *bytes, size_t length) {
-    struct wire_report read = {0};
-    if (length < WIRE_REPORT_BYTES_MIN) return false;
-    memcpy(&read, bytes, min_u64(length, sizeof read));
+    struct wire_report read;
+    if (length < sizeof read) return false;
+    memcpy(&read, bytes, sizeof read);
     if (read.members.count > WIRE_MEMBERS_MAX) return false;
     *report = read;
     return true;

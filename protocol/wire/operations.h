@@ -33,7 +33,6 @@ enum wire_tells { // what a field of a successful reply is
     TELL_COUNT,
     TELL_NEXT,         // where the next page begins
     TELL_OURS,         // 1: this request made the decision
-    TELL_SUCCEEDED,    // 1: a transaction's `then` branch has run
     TELL_RENEWED,      // a bit for each of the first 64 leases
     TELL_RENEWED_MORE, // the same for the other leases
     // Values.
@@ -43,7 +42,6 @@ enum wire_tells { // what a field of a successful reply is
     TELL_KEYS,
     TELL_CLAIMS,
     TELL_LEASES,
-    TELL_RESULTS,
     TELL_STATUS,
     TELL_COUNTERS,
     TELL_TRACES,

@@ -122,9 +122,6 @@ local function show_array(span, tree, member)
     end
 end
 
--- In messages of earlier releases, these structs end before one of these members.
-local ADDED = {wire_report = {trust = true, ahead_number = true}}
-
 -- Shows the members of a struct, and returns their values by name. They also go into `values`, if that is given, so a
 -- fault does not lose them. The caller has already read a member `head`. special[NAME](range, member, values) replaces
 -- show_member().
@@ -132,7 +129,6 @@ function structs.show(span, tree, struct, special, values)
     values = values or {}
     for _, member in ipairs(layout.structs[struct]) do
         local name, is_struct = member.name, layout.structs[member.type]
-        if ADDED[struct] and ADDED[struct][name] and span:left() == 0 then break end
         if member.count and (is_struct or member.kind == "number") then
             show_array(span, tree, member)
         elseif is_struct then

@@ -91,7 +91,6 @@ struct peer *comms_peer_at(struct comms *comms, uint32_t number); // from 0. NUL
          member < (table)->list + (table)->count; member++)                                        \
         for (struct peer *peer = comms_find_peer(comms, member->id); peer != NULL; peer = NULL)
 
-// True: all members support tables of members, probes, and frames in halves (path.h).
 bool comms_is_listed(const struct comms *comms, uint16_t id); // in the configuration
 bool comms_peer_is_silent(const struct comms *comms, const struct peer *peer);
 uint64_t comms_own_endpoint(const struct comms *comms);

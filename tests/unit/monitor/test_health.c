@@ -280,8 +280,9 @@ static void the_records_of_large_values_are_a_table_that_older_nodes_lack(void *
     newest->refusing = 1u << WIRE_FILL_RECORDS;
     expect_findings("problem table_full 0;", true);
     newest->refusing = 0;
-    assert_false(wire_report_read(newest, newest, WIRE_REPORT_BYTES_MIN - 1));
-    assert_true(wire_report_read(newest, newest, WIRE_REPORT_BYTES_MIN));
+    assert_false(wire_report_read(newest, newest, sizeof *newest - 1));
+    newest->records = (struct wire_fill){};
+    assert_true(wire_report_read(newest, newest, sizeof *newest));
     expect_findings("", true);
 }
 
