@@ -15,6 +15,12 @@ qemu-x86_64 -cpu qemu64 build/client/conclave --version
 
 cc -Iinclude -o build/example examples/first_lock.c build/client/libconclave.a
 for kind in open secure; do
-    (start_node $kind; prints_token qemu-x86_64 -cpu qemu64 build/example)
+    (
+        start_node $kind
+        prints_token qemu-x86_64 -cpu qemu64 build/example
+        # Here `conclave` must not run conclave-tools. The emulator would run that on the real processor.
+        qemu-x86_64 -cpu qemu64 -strace build/client/conclave snapshot save "build/$kind.backup" 2> build/old_cpu.calls
+        ! grep execve build/old_cpu.calls || die "snapshot save has run another program"
+    )
 done
 say "passed"
