@@ -69,8 +69,8 @@ uint64_t raft_ack_deadline_ns(const struct raft *raft) {
                                                                 : UINT64_MAX;
 }
 
-// A transfer of leadership and a change of members may wait for any follower. A silent one may now
-// run an older release, which drops frames with WIRE_APPEND_DEFERRED.
+// A transfer of leadership and a change of members may wait for any follower. A silent follower may
+// have restarted, so its last reply no longer says whether it can defer.
 bool raft_defers(const struct raft *raft, const struct raft_peer *peer) {
     return peer->deferrable && !peer->needed && needed_are_prompt(raft) && !peer->recovering &&
            raft->now_ns - peer->heard_ns <= raft->options.election_ns && raft->transferee == 0 &&

@@ -65,7 +65,7 @@ CASES = {
         Packet(LONG, captured=500, quoted=True),
         Packet(b"CNCX" + LONG[4:]),
     ],
-    "reports": [Packet(frame(message("WIRE_REPORT", bytes(length)), source=1)) for length in (976, 968)],
+    "reports": [Packet(frame(message("WIRE_REPORT", bytes(length)), source=1)) for length in (1024, 1016)],
     "cut": [Packet(frame(append(ACQUIRE), source=1), captured=70)],
     "sealed": [Packet(sealed(1, bytes(32) + ACQUIRE))],
 }
