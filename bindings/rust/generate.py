@@ -152,7 +152,7 @@ class Headers:
     def functions(self, names: str) -> Iterator[str]:
         yield 'unsafe extern "C" {'
         for result, name, parameters, macro in re.findall(
-            rf"^(\w[\w ]*[ *])({names})\(([^)]*)\)\s*(?:(\w+)\(\w+\))?;", self.code, re.M
+            rf"^(\w[\w ]*[ *\n])({names})\(([^)]*)\)\s*(?:(\w+)\(\w+\))?;", self.code, re.M
         ):
             if macro:
                 suffix = self.find(rf'#define {macro}\(name\) +__asm__\(#name "(\w+)"\)')
