@@ -139,7 +139,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                           "monitor/prometheus monitor/view dataplane/node " + node_parts("reports")),
     "dataplane/recovery": ("recovery.h backup_file.h", "protocol/wire protocol/backup consensus/machine storage"),
     "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h "
-                         "placement.h",
+                         "placement.h secure_mark.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
                          "base/settings dataplane/capture monitor/health"),
     "client/engine/common": ("clist.h entry.h inlining.h layout.h list.h name.h timers.h types.h",

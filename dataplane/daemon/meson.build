@@ -2,7 +2,7 @@
 # with a DPDK port passes its functions to them (host.h).
 inc_daemon = include_directories('.')
 config_lib = static_library('conclave_config',
-  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_routes.c',
+  'config.c', 'config_keys.c', 'config_value.c', 'config_check.c', 'config_routes.c', 'secure_mark.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security], dependencies: [settings_dep, names_dep])
 config_dep = declare_dependency(link_with: config_lib, dependencies: [settings_dep, names_dep],
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security, inc_daemon])
