@@ -49,7 +49,8 @@ static const size_t entry_offsets[] = {IN_ENTRY(protocols),
                                        IN_ENTRY(zookeeper_limits),
                                        IN_ENTRY(consul_prefix),
                                        IN_ENTRY(consul_limits),
-                                       IN_ENTRY(has_jumped)};
+                                       IN_ENTRY(has_jumped),
+                                       IN_ENTRY(sees_small_leaps)};
 static const struct number_fields entry_numbers = {FIELD_ADDRESS + 1, COUNT(entry_offsets),
                                                    entry_offsets};
 

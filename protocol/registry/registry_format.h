@@ -28,7 +28,7 @@
 //           11 credentials_end_s        12 has_time      13 skew_ms
 //           14 warnings   15 certificate_begin_s         16 credentials_begin_s
 //           17 zookeeper_prefix         18 zookeeper_limits   19 consul_prefix   20 consul_limits
-//           21 has_jumped
+//           21 has_jumped   22 sees_small_leaps
 //   address  protocol, flags, instance, instances, port in 2 bytes, the host's length, the host
 //   clock    1 cluster_uid   2 term   3 epoch   4 cluster_ns   5 day_ns   6 slew_ns   7 doubt_ns
 //
@@ -106,6 +106,8 @@ struct registry_entry {
     // The same of [consul] prefix, and of its `datacenter`, `body` and `min_ttl`
     uint64_t consul_prefix, consul_limits;
     uint64_t has_jumped; // 1: its machine's clock has jumped ahead
+    // 1: it notices a restore without the leap of NUMBER_LEAP (dataplane/recovery/first_number.h)
+    uint64_t sees_small_leaps;
     uint32_t address_count;
     struct registry_address addresses[REGISTRY_ADDRESSES_MAX]; // the preferred one first
 };

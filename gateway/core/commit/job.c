@@ -7,7 +7,7 @@
 #define SMALL_BYTES      (2 * KIB)  // of a commit that never waits for others
 #define OWN_BYTES        (64 * KIB) // of an identity's commits that don't wait for others either
 #define UPLOAD_BYTES_MAX MIB        // or one commit. The nodes' default history has room for that
-#define LEAP             (UINT64_C(1) << 30) // revisions. A restore skips more: RECOVERY_SKIP
+#define LEAP             (UINT64_C(1) << 20) // revisions. A restore skips FIRST_NUMBER_LEAP_MIN
 
 static void attempt(struct job *job);
 static void attempt_later(struct job *job, uint64_t awaited_revision);
