@@ -8,8 +8,8 @@ cli_text_sources = files('base/args.c', 'base/lexer.c', 'base/output.c', 'base/s
 guard_decision_sources = files('guard/decisions.c', 'guard/relay.c')
 # conclave-import links these too.
 cli_base_sources = cli_text_sources + files('base/change.c', 'base/command.c', 'base/complete.c', 'base/context.c',
-  'base/exit_status.c', 'base/expiry.c', 'base/help.c', 'base/key_name.c', 'base/loop.c', 'base/network.c',
-  'base/program.c', 'base/subcommand.c', 'import/import_subcommand.c')
+  'base/core_dumps.c', 'base/exit_status.c', 'base/expiry.c', 'base/help.c', 'base/key_name.c', 'base/loop.c',
+  'base/network.c', 'base/program.c', 'base/subcommand.c', 'import/import_subcommand.c')
 # In both programs.
 cli_sources = cli_base_sources + guard_decision_sources + files('list.c', 'delegated/data_subcommands.c',
   'delegated/host_subcommands.c', 'delegated/key_subcommands.c', 'guard/descendants.c',

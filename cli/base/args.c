@@ -1,6 +1,7 @@
 // Parses the options and arguments of a command line, from a table of options. See args.h.
 #include "args.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -82,6 +83,27 @@ static bool store_choice(const char *what, const struct option_spec *spec, const
     return usage_refuse("%s '%s' is not valid: choose one of %s.", what, text, spec->value);
 }
 
+static bool store_in_list(const char *what, const char *text, struct option_list *list) {
+    if (list->count == OPTION_LIST_MAX)
+        return usage_refuse("%s can be given at most %d times.", what, OPTION_LIST_MAX);
+    list->texts[list->count++] = text;
+    return true;
+}
+
+static bool note_given(struct args *args, const struct option_spec *spec, const char *text) {
+    if (!spec->value || spec->kind == OPTION_LIST || spec->last_counts) return true;
+    for (uint32_t i = 0; i < args->given_count; i++) {
+        if (args->given[i].spec != spec) continue;
+        return strcmp(args->given[i].text, text) == 0 ||
+               usage_refuse("--%s is given twice, with different values: give it once.",
+                            spec->name);
+    }
+    assert(args->given_count < OPTIONS_MAX);
+    args->given[args->given_count].spec = spec;
+    args->given[args->given_count++].text = text;
+    return true;
+}
+
 static bool store_value(const struct args *args, const struct option_spec *spec, const char *text) {
     max_align_t discarded;
     void *place = place_of(args, spec) ?: &discarded;
@@ -98,6 +120,8 @@ static bool store_value(const struct args *args, const struct option_spec *spec,
         return parse_duration(what, text, spec->min, spec->max, place);
     case OPTION_NUMBER:
         return parse_number(what, text, spec->min, spec->max, place);
+    case OPTION_LIST:
+        return place == &discarded || store_in_list(what, text, place);
     default:
         return store_choice(what, spec, text, place);
     }
@@ -127,7 +151,7 @@ static bool take_option(struct args *args) {
         if (args->at >= args->count) return bad_option(args, word, "needs a value");
         attached = args->words[args->at++];
     }
-    return store_value(args, spec, attached);
+    return note_given(args, spec, attached) && store_value(args, spec, attached);
 }
 
 bool args_read_options(struct args *args) {
@@ -153,6 +177,7 @@ bool args_read(struct args *args, bool command, struct words *words) {
             if (!take_option(args)) return false;
         } else { // to the front, over options read already
             words->word[words->count++] = word;
+            words->before_dashes += options;
             args->at++;
         }
     }

@@ -6,6 +6,9 @@
 // Options may appear anywhere before "--": `conclave status -w json` and `conclave -w json status`
 // mean the same. Long options can't be abbreviated, so new options don't break scripts. An error
 // message names the argument, what is wrong with it, and what is allowed.
+//
+// No option is dropped silently: a second, different value is refused, unless the row collects all
+// values, or says that the last one counts.
 #ifndef CONCLAVE_CLI_ARGS_H
 #define CONCLAVE_CLI_ARGS_H
 
@@ -18,6 +21,13 @@ enum option_kind {
     OPTION_MS,       // uint64_t, written as a duration
     OPTION_NUMBER,   // uint64_t
     OPTION_CHOICE,   // unsigned: which of the words in `value`, from 0
+    OPTION_LIST,     // struct option_list
+};
+
+#define OPTION_LIST_MAX 32
+struct option_list { // each value of an option that may be repeated
+    uint32_t count;
+    const char *texts[OPTION_LIST_MAX];
 };
 
 struct option_spec {
@@ -28,6 +38,7 @@ struct option_spec {
     size_t offset;     // of the value in option_set.into
     uint64_t min, max; // OPTION_MS, OPTION_NUMBER
     const char *help;
+    bool last_counts; // a later value replaces an earlier one, such as that of an alias
 };
 
 struct option_set { // options, and the struct they are stored in
@@ -35,6 +46,7 @@ struct option_set { // options, and the struct they are stored in
     void *into; // NULL: the values are only checked
 };
 #define OPTION_SETS 3
+#define OPTIONS_MAX 64 // in all sets together
 
 struct args {
     int count;
@@ -42,12 +54,18 @@ struct args {
     int at;                 // the next word to read
     const char *subcommand; // for messages; NULL before it is known
     struct option_set sets[OPTION_SETS];
+    uint32_t given_count;
+    struct { // the options with a single value that were read so far
+        const struct option_spec *spec;
+        const char *text;
+    } given[OPTIONS_MAX];
 };
 
 struct words { // arguments that are not options
     char **word;
     int count;
-    char **command; // the words after "--"; NULL: there was no "--"
+    int before_dashes; // so many of them came before "--", or all if there was none
+    char **command;    // the words after "--"; NULL: there was no "--"
 };
 
 // Reads options up to the first word that is not an option. False: an error was printed.

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "core_dumps.h"
 #include "exit_status.h"
 #include "output.h"
 
@@ -57,6 +58,7 @@ static _Noreturn void exec_command(char **words, const sigset_t *mask, int gate)
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (read(gate, &go, 1) != 1) _exit(EXIT_NOT_RUN); // the parent has died
     (void)sigprocmask(SIG_SETMASK, mask, NULL);
+    core_dumps_restore();
     (void)execvp(words[0], words);
     _exit(command_refuse(words[0], errno));
 }

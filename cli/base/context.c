@@ -8,18 +8,22 @@
 
 #include "change.h"
 #include "command.h"
+#include "core_dumps.h"
 #include "key_name.h"
 
 #define AT(field) offsetof(struct cli, field)
 const struct option_spec cli_options[] = {
     {'e', "endpoints", "HOST:PORT,...", OPTION_TEXT, AT(endpoints), 0, 0,
      "the cluster's nodes (default: CONCLAVE_ENDPOINTS; if that is not set, " CLI_ENDPOINTS_DEFAULT
-     ")"},
+     ")",
+     .last_counts = true},
     {0, "credentials", "FILE", OPTION_TEXT, AT(network.credentials), 0, 0,
      "for a secure cluster: your certificate and key, or pre-shared key (default: "
-     "CONCLAVE_CREDENTIALS)"},
+     "CONCLAVE_CREDENTIALS)",
+     .last_counts = true},
     {0, "timeout", "DURATION", OPTION_MS, AT(timeout_ms), 1, CONCLAVE_TTL_MS_MAX,
-     "time limit for one operation, including retries (default 5s; 1s for status and counters)"},
+     "time limit for one operation, including retries (default 5s; 1s for status and counters)",
+     .last_counts = true},
     {0, "group", "N", OPTION_TEXT, AT(group), 0, 0,
      "in a cluster with several groups: the group to ask, from 0, if no NAME determines it"},
     {0, "eal", "ARGS", OPTION_TEXT, AT(network.options.eal), 0, 0,
@@ -41,7 +45,8 @@ const struct option_spec cli_options[] = {
 };
 const struct option_spec output_options[] = {
     {'w', "write-out", OUTPUT_FORMATS, OPTION_CHOICE, offsetof(struct output_manner, format), 0, 0,
-     "output format (default simple); with json, errors are JSON too, on standard error"},
+     "output format (default simple); with json, errors are JSON too, on standard error",
+     .last_counts = true},
     {0, "hex", NULL, OPTION_FLAG, offsetof(struct output_manner, hex), 0, 0,
      "read and print values as hexadecimal digits"},
     {0, "escapes", NULL, OPTION_FLAG, offsetof(struct output_manner, escapes), 0, 0,
@@ -67,6 +72,12 @@ static int check_count(const struct subcommand *subcommand, const struct words *
                        subcommand->name);
 }
 
+// The other programs make keys, and read those of nodes and of other systems.
+static bool may_read_keys(const struct cli *cli) {
+    return network_has_credentials(&cli->network) || cli->program ||
+           cli->subcommand->names == NAMES_FILES;
+}
+
 int cli_read(struct cli *cli, struct args *args, void *into, struct words *words) {
     args->sets[0] = (struct option_set){cli->subcommand->options, into};
     bool read = args_read(args, subcommand_takes_command(cli->subcommand), words);
@@ -80,7 +91,9 @@ int cli_read(struct cli *cli, struct args *args, void *into, struct words *words
     int ends = check_count(cli->subcommand, words);
     int error = ends < 0 && words->command ? command_find(words->command[0]) : 0;
     if (error) return command_refuse(words->command[0], error);
-    return ends >= 0 ? ends : program_hand_over(cli);
+    if (ends < 0) ends = program_hand_over(cli);
+    if (ends < 0 && may_read_keys(cli)) core_dumps_forbid();
+    return ends;
 }
 
 // ---------------------------------------------------------------- the cluster

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "context.h"
+#include "core_dumps.h"
 #include "program_path.h"
 #include "standard_files.h"
 
@@ -66,6 +67,7 @@ static int become(const struct cli *cli, const struct program *program) {
     if (cli->is_shell_line) inherit_from_shell(cli, &invocation);
     memcpy(invocation.words + invocation.count, cli->line, count * sizeof *cli->line);
     program_path(program->name, program->in_build, path);
+    core_dumps_restore();
     (void)execvp(path, (char **)(void *)invocation.words);
     // execvp() also reports EACCES if the PATH has a directory that this user cannot search.
     int error = errno == EACCES && !strchr(path, '/') ? ENOENT : errno;
