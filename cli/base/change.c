@@ -45,9 +45,9 @@ static void finish_oldest(struct pipeline *pipeline, uint32_t count) {
         if (i == 0 || change_at(pipeline, i)->cli.handle != change_at(pipeline, i - 1)->cli.handle)
             conclave_batch_end(change_at(pipeline, i)->cli.handle);
     for (; count > 0; count--, pipeline->count--) {
-        pipeline->status = wait_and_finish(change_at(pipeline, 0));
-        pipeline_note(pipeline, change_at(pipeline, 0)->manner.line, pipeline->status);
-        pipeline->silent |= pipeline->status == EXIT_UNSURE || pipeline->status == EXIT_UNREACHABLE;
+        int status = wait_and_finish(change_at(pipeline, 0));
+        pipeline_note(pipeline, change_at(pipeline, 0)->manner.line, status);
+        pipeline->silent |= status == EXIT_UNSURE || status == EXIT_UNREACHABLE;
         pipeline->first = (pipeline->first + 1) % PIPELINE_DEPTH;
     }
 }

@@ -1,6 +1,6 @@
 // Pipelines the writes of single keys: put, del, add and raise. A *change* is one such write.
 //
-// Usually the subcommand waits for its answer. In a shell that reads a file or a pipe, it goes on
+// Usually the subcommand waits for its answer. In `conclave shell --fail-at-end`, it goes on
 // to the next line instead, with up to PIPELINE_DEPTH writes on their way. Results are printed in
 // the order of the lines. A write waits for earlier writes of the same key, and every other line
 // waits for all of them.
@@ -10,13 +10,14 @@
 #include "key_name.h"
 
 #define PIPELINE_DEPTH 31u  // with 32 operations, a handle would open more sessions
-#define CHANGE_PENDING (-2) // returned instead of an exit status, which will be in pipeline.status
+#define CHANGE_PENDING (-2) // returned instead of an exit status: see pipeline_note()
 
 struct change {
     // Prints the result, and returns the exit status.
     int (*finish)(struct cli *cli, const struct change *change);
     const struct column *columns;  // for `finish`
     bool sequential;               // for `finish`: the cluster appends a number to the name
+    uint64_t if_revision;          // for `finish`: the revision that the key must have, or 0
     char name[KEY_SHOWN_BYTES];    // as it is shown
     struct conclave_result result; // a copy, whose pointers are not valid
     bool told;                     // the result has arrived
@@ -27,7 +28,6 @@ struct change {
 struct pipeline {
     struct change changes[PIPELINE_DEPTH];
     uint32_t first, count; // `changes` is a ring: the oldest one, and how many are in use
-    int status;            // of the last change that was finished
     bool silent;           // the cluster did not answer some change
     struct failures {
         uint64_t count, first_line;

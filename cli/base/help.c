@@ -67,7 +67,7 @@ void help_overview(const struct subcommand_entry *subcommands) {
     print_options(output_options);
     (void)puts("Durations are numbers with units: 500ms, 1.5s, 2m, 1h30m. A NAME has 1 to 255\n"
                "bytes. A VALUE has up to 1024, or 1.5 MiB for a key. The VALUE - is read from\n"
-               "standard input, @FILE from a file.\n");
+               "standard input, @FILE from a file, unless you give --literal.\n");
     exit_status_help();
 }
 

@@ -66,8 +66,8 @@ bool duration_of(const char *text, uint64_t *ms) {
 
 bool parse_duration(const char *what, const char *text, uint64_t min_ms, uint64_t max_ms,
                     uint64_t *ms) {
-    uint64_t value;
-    if (!duration_of(text, &value)) {
+    uint64_t value = 0;
+    if (strcmp(text, "0") != 0 && !duration_of(text, &value)) {
         if (number_of(text, &value))
             return usage_refuse(
                 "%s '%s' has no unit: write %ss for seconds, or %sms for milliseconds.", what, text,
@@ -152,6 +152,12 @@ bool check_name(const char *text) {
     return usage_refuse("The name is empty: a name has 1 to %d bytes.", CONCLAVE_NAME_MAX);
 }
 
+bool check_deleted_prefix(const char *text, bool all) {
+    return *text || all ||
+           usage_refuse("The name is empty, which selects all names, so nothing was deleted. "
+                        "If you mean that, add --all.");
+}
+
 // ---------------------------------------------------------------- values
 
 // Reads at most `room` bytes of a file. path NULL: standard input. Returns -1 after it printed an error.
@@ -213,23 +219,47 @@ static bool take_bytes(const char *text, size_t size, bool hex, char *bytes, uin
     return true;
 }
 
-bool read_bytes(const char *text, bool hex, char *bytes, uint32_t most, uint32_t *length) {
-    bool file = text[0] == '@' && text[1] != '@';
-    if (!file && strcmp(text, "-") != 0) {
-        text += text[0] == '@';
-        return take_bytes(text, strlen(text), hex, bytes, most, length);
-    }
+static bool is_input_forbidden;
+
+void values_forbid_input(void) {
+    is_input_forbidden = true;
+}
+
+// path NULL: standard input.
+static bool take_file(const char *path, char *bytes, uint32_t most, uint32_t *length) {
+    if (!path && is_input_forbidden)
+        return usage_refuse("This line has no standard input to read the value - from. For the "
+                            "text -, add --literal.");
     size_t room = 4 * ((size_t)most + 1); // two digits for each byte, and white space
     char *content = allocated(malloc(room));
-    ssize_t got = read_file(file ? text + 1 : NULL, content, room);
-    bool good = got >= 0 &&
-                take_bytes(content, (size_t)got, hex && (size_t)got < room, bytes, most, length);
+    ssize_t got = read_file(path, content, room);
+    bool hex = output_manner.hex && (size_t)got < room;
+    bool good = got >= 0 && take_bytes(content, (size_t)got, hex, bytes, most, length);
     free(content);
     return good;
 }
 
-bool read_value(const char *text, bool hex, struct value *value) {
-    return read_bytes(text, hex, value->bytes, VALUE_BYTES_MAX, &value->length);
+bool read_bytes(const struct words *words, int n, struct value_source source, char *bytes,
+                uint32_t most, uint32_t *length) {
+    const char *text = words->word[n];
+    bool is_dash = strcmp(text, "-") == 0;
+    if (source.literal && source.from_file)
+        return usage_refuse("--literal and --from-file cannot be combined: choose one.");
+    if (source.from_file) return take_file(is_dash ? NULL : text, bytes, most, length);
+    if (!source.literal && (is_dash || text[0] == '@')) {
+        if (n >= words->before_dashes)
+            return usage_refuse("After --, the value - and values that begin with @ are ambiguous. "
+                                "Add --literal to use the text itself, or --from-file to read a "
+                                "file (without the @) or standard input.");
+        if (is_dash || text[1] != '@')
+            return take_file(is_dash ? NULL : text + 1, bytes, most, length);
+        text++;
+    }
+    return take_bytes(text, strlen(text), output_manner.hex, bytes, most, length);
+}
+
+bool read_value(const struct words *words, int n, struct value_source source, struct value *value) {
+    return read_bytes(words, n, source, value->bytes, VALUE_BYTES_MAX, &value->length);
 }
 
 const char *date_text(uint64_t seconds, char text[DATE_BYTES]) {

@@ -5,7 +5,8 @@
 // its own process, as in a terminal. A line that ends with & runs in the background. When the shell
 // ends, it stops everything that still runs.
 //
-// Without a terminal, the shell runs short requests itself, and pipelines writes (change.h).
+// Without a terminal, the input is a *script*, which ends at its first failure. The shell runs its
+// short requests itself. With --fail-at-end it runs all lines, and pipelines writes (change.h).
 #include <editline/readline.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -25,8 +26,8 @@
 struct shell {
     struct cli *cli;
     bool terminal;
-    bool stops, fails; // the options
-    int status;        // exit status of the last line, or CHANGE_PENDING
+    bool stops, runs_on; // the options --stop-on-error and --fail-at-end
+    int status;          // exit status of the last line, or CHANGE_PENDING
     bool done;
     struct worker worker;     // with a terminal
     struct kept_handles kept; // without one
@@ -34,6 +35,7 @@ struct shell {
     struct {
         pid_t process; // 0: free
         char *line;
+        uint64_t number; // of the line in the script
     } jobs[JOBS_MAX];
 };
 static struct shell *running; // for callbacks without a context
@@ -44,17 +46,29 @@ static void finish_line(struct shell *shell, int status) {
     if (status == EXIT_DONE || status == CHANGE_PENDING) return;
     pipeline_drain(&shell->pipeline);
     pipeline_note(&shell->pipeline, output_manner.line, status);
-    shell->done |= shell->stops && !shell->terminal;
+    shell->done |= !shell->runs_on && !shell->terminal;
 }
 
 // ---------------------------------------------------------------- background
+
+// In a script, a line that has lost its lock, or never got it, counts like any other failure.
+static void note_ended_job(struct shell *shell, int i, int status) {
+    uint64_t line = output_manner.line;
+    if (shell->terminal) {
+        (void)printf("[%d] ended: %s\n", i + 1, shell->jobs[i].line);
+    } else if (status != 0) {
+        output_manner.line = shell->jobs[i].number;
+        finish_line(shell, command_exit_status(status));
+        output_manner.line = line;
+    }
+}
 
 static void reap_jobs(struct shell *shell) {
     for (int i = 0; i < JOBS_MAX; i++) {
         int status;
         if (!shell->jobs[i].process || waitpid(shell->jobs[i].process, &status, WNOHANG) <= 0)
             continue;
-        (void)printf("[%d] ended: %s\n", i + 1, shell->jobs[i].line);
+        note_ended_job(shell, i, status);
         free(shell->jobs[i].line);
         shell->jobs[i].process = 0;
     }
@@ -65,6 +79,7 @@ static void add_background_job(struct shell *shell, pid_t process, const char *l
         if (shell->jobs[i].process) continue;
         shell->jobs[i].process = process;
         shell->jobs[i].line = allocated(strdup(line));
+        shell->jobs[i].number = output_manner.line;
         (void)printf("[%d] in the background; `end %d` ends it\n", i + 1, i + 1);
         return;
     }
@@ -117,8 +132,7 @@ static void take_status(struct shell *shell, int status) {
     if (WIFSIGNALED(status)) (void)putchar('\n'); // after ^C
 }
 
-static void run_apart(struct shell *shell, char **words, int count, const char *line) {
-    bool behind = count > 1 && strcmp(words[count - 1], "&") == 0;
+static void run_apart(struct shell *shell, char **words, int count, const char *line, bool behind) {
     int status = 0;
     (void)fflush(stdout);
     if (!behind && shell->terminal && worker_can_run(words, count) &&
@@ -139,13 +153,14 @@ static void run_apart(struct shell *shell, char **words, int count, const char *
     }
 }
 
-static void run_words(struct shell *shell, char **words, int count, const char *line) {
+// behind: the last word is an & without quotes.
+static void run_words(struct shell *shell, char **words, int count, const char *line, bool behind) {
     if (strcmp(words[0], "conclave") == 0 && count > 1) { // the line was copied from a terminal
         words++;
         count--;
     }
-    if (!shell->terminal && worker_can_run(words, count) && strcmp(words[count - 1], "&") != 0) {
-        struct pipeline *pipeline = shell->stops ? NULL : &shell->pipeline;
+    if (!shell->terminal && worker_can_run(words, count) && !behind) {
+        struct pipeline *pipeline = shell->runs_on ? &shell->pipeline : NULL;
         finish_line(shell, worker_run_here(shell->cli, &shell->kept, pipeline, words, count));
         return;
     }
@@ -155,8 +170,14 @@ static void run_words(struct shell *shell, char **words, int count, const char *
     } else if (strcmp(words[0], "end") == 0) {
         end_jobs(shell, count > 1 ? words[1] : NULL);
     } else {
-        run_apart(shell, words, count, line);
+        run_apart(shell, words, count, line, behind && count > 1);
     }
+}
+
+static bool has_zero_byte(const struct tokens *tokens) {
+    for (int i = 0; i < tokens->count; i++)
+        if (strlen(tokens->list[i].text) != tokens->list[i].length) return true;
+    return false;
 }
 
 static void run_line(struct shell *shell, const char *line) {
@@ -167,10 +188,15 @@ static void run_line(struct shell *shell, const char *line) {
     } else if (tokens.count >= LINE_WORDS_MAX) {
         output_error("usage", "The line has more than %d words.", LINE_WORDS_MAX - 1);
         finish_line(shell, EXIT_USAGE);
+    } else if (has_zero_byte(&tokens)) {
+        output_error("usage", "A word cannot contain a zero byte. For a value, use --hex. For a "
+                              "name, use --escapes and single quotes.");
+        finish_line(shell, EXIT_USAGE);
     } else if (tokens.count > 0) {
+        const struct token *last = &tokens.list[tokens.count - 1];
         char *words[LINE_WORDS_MAX] = {0};
         for (int i = 0; i < tokens.count; i++) words[i] = tokens.list[i].text;
-        run_words(shell, words, tokens.count, line);
+        run_words(shell, words, tokens.count, line, !last->quoted && strcmp(last->text, "&") == 0);
     }
     tokens_free(&tokens);
 }
@@ -272,6 +298,8 @@ static void run_lines(struct shell *shell, struct input *input) {
     size_t length;
     for (const char *line; !shell->done && !interrupted && (line = input_line(input, &length));) {
         output_manner.line++;
+        reap_jobs(shell);
+        if (shell->done) break;
         if (strlen(line) == length && !is_utf16(line, length)) {
             run_line(shell, line);
             continue;
@@ -281,24 +309,21 @@ static void run_lines(struct shell *shell, struct input *input) {
         break;
     }
     catch_up();
+    reap_jobs(shell);
     output_manner.line = 0;
 }
 
-// A failure must not pass unnoticed just because the last line has succeeded.
 static void tell_failures(const struct shell *shell) {
     const struct failures *failures = &shell->pipeline.failures;
     if (failures->count == 0) return;
-    if (shell->stops)
-        output_error("failed", "Line %" PRIu64 " has failed, so no later line was run.",
+    if (shell->runs_on)
+        output_error("failed", "Failed lines: %" PRIu64 ". The first one is line %" PRIu64 ".",
+                     failures->count, failures->first_line);
+    else
+        output_error("failed",
+                     "Line %" PRIu64 " has failed, so the script has stopped. To run all lines "
+                     "anyway, add --fail-at-end.",
                      failures->first_line);
-    else if (shell->fails || shell->status == EXIT_DONE)
-        output_error(
-            shell->fails ? "failed" : "warning",
-            "Failed lines: %" PRIu64 ". The first one is line %" PRIu64 ".%s", failures->count,
-            failures->first_line,
-            shell->fails
-                ? ""
-                : " For an exit status that says so, add --stop-on-error or --fail-at-end.");
 }
 
 static void run_input(struct shell *shell) {
@@ -308,9 +333,8 @@ static void run_input(struct shell *shell) {
     output_catch_up = catch_up;
     run_lines(shell, &input);
     output_catch_up = NULL;
-    if (shell->status == CHANGE_PENDING) shell->status = shell->pipeline.status;
     if (!interrupted) tell_failures(shell);
-    if (shell->fails) shell->status = shell->pipeline.failures.first_status;
+    shell->status = shell->pipeline.failures.first_status;
     if (interrupted) {
         shell->status = EXIT_SIGNAL_BASE + interrupted;
     } else if (input.error != 0 && input.error != EBADF) { // a closed input is an empty one
@@ -328,6 +352,10 @@ static int run_shell(struct cli *cli, struct args *args) {
     struct words words;
     int ends = cli_read(cli, args, &shell, &words);
     if (ends >= 0) return ends;
+    shell.runs_on &= !shell.stops;
+    if (cli->group)
+        return usage_error(
+            "The shell does not pass --group on: give it in the lines that need it.");
     if (cli->network.options.eal)
         return usage_error("The shell runs several processes, which cannot share a DPDK port: "
                            "use --eal with single subcommands.");
@@ -354,11 +382,10 @@ static int run_shell(struct cli *cli, struct args *args) {
 
 static const struct option_spec options[] = {
     {0, "stop-on-error", NULL, OPTION_FLAG, offsetof(struct shell, stops), 0, 0,
-     "without a terminal: end at the first line that fails, with its exit status. Each line waits "
-     "for its answer"},
-    {0, "fail-at-end", NULL, OPTION_FLAG, offsetof(struct shell, fails), 0, 0,
-     "without a terminal: run all lines, and end with the exit status of the first one that has "
-     "failed"},
+     "without a terminal: end at the first line that fails (the default)"},
+    {0, "fail-at-end", NULL, OPTION_FLAG, offsetof(struct shell, runs_on), 0, 0,
+     "for bulk loads: run all lines, and send put, del, add and raise without waiting for each "
+     "answer. Writes of different keys can then overtake each other"},
     {0},
 };
 
@@ -372,12 +399,9 @@ const struct subcommand subcommand_shell = {
         "line N, and `end` stops all of them. `exit` or Ctrl-D ends the shell and everything "
         "that still runs in it. The history is kept in ~/.conclave_history.\n"
         "\n"
-        "Without a terminal, the shell reads lines from standard input. Errors name their line. "
-        "Its exit status is "
-        "that of the last line. It sends put, del, add and raise without waiting for each answer, "
-        "and prints the results in the order of the lines. Writes of one key happen in order, and "
-        "every other line waits for all writes before it. Writes of different keys can overtake "
-        "each other if a packet is lost.",
+        "Without a terminal, the shell reads a script from standard input. Each line runs when "
+        "the one before it has succeeded. Errors name their line, and the exit status is that of "
+        "the first line that has failed.",
     .example = "  $ conclave shell\n"
                "  conclave> lock printer &\n"
                "  conclave> holders printer\n",

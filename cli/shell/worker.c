@@ -69,6 +69,7 @@ void take_input_away(void) {
     int none = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (none < 0 || dup2(none, STDIN_FILENO) < 0) _exit(EXIT_SYSTEM);
     __fpurge(stdin);
+    values_forbid_input();
 }
 
 // False: the other process has ended.

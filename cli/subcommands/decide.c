@@ -34,10 +34,19 @@ static int forgotten(const char *name) {
         "The decision for '%s' has been forgotten: use another name for a new decision.", name);
 }
 
-static int run_decide(struct cli *cli, const struct words *words) {
+struct decide_options {
+    struct value_source source;
+};
+static const struct option_spec decide_options[] = {VALUE_OPTIONS(struct decide_options), {0}};
+
+static int run_decide(struct cli *cli, struct args *args) {
+    struct decide_options decide = {0};
+    struct words words;
     struct value value;
-    struct decision decision = {.name = words->word[0], .proposed = true};
-    if (!check_name(decision.name) || !read_value(words->word[1], output_manner.hex, &value))
+    int ends = cli_read(cli, args, &decide, &words);
+    if (ends >= 0) return ends;
+    struct decision decision = {.name = words.word[0], .proposed = true};
+    if (!check_name(decision.name) || !read_value(&words, 1, decide.source, &value))
         return EXIT_USAGE;
     enum exit_status opened = cli_open_for(cli, decision.name);
     if (opened != EXIT_DONE) return (int)opened;
@@ -54,16 +63,18 @@ const struct subcommand subcommand_decide = {
     .name = "decide",
     .words = "NAME VALUE",
     .summary = "propose a value; the first proposal wins",
+    .options = decide_options,
     .help = "Prints the decided value, which is the same for everybody. A decision cannot be "
             "changed. When nobody needs it any more, remove it with conclave forget.",
     .example = "  $ conclave decide cluster-key \"$(uuidgen)\"\n"
                "  3f0c6a52-6f1d-4a0e-9a53-1f6f1d8b2f11\n",
-    .run_words = run_decide,
+    .run = run_decide,
 };
 
-// Options of decided and forget: one decision, or all with a prefix.
-static const struct option_spec choice_options[] = {
-    {0, "prefix", NULL, OPTION_FLAG, 0, 0, 0, "all decisions whose names begin with NAME"},
+#define PREFIX_HELP "all decisions whose names begin with NAME"
+
+static const struct option_spec decided_options[] = {
+    {0, "prefix", NULL, OPTION_FLAG, 0, 0, 0, PREFIX_HELP},
     {0},
 };
 
@@ -99,20 +110,33 @@ const struct subcommand subcommand_decided = {
     .name = "decided",
     .words = "[NAME]",
     .summary = "show a decision without proposing a value",
-    .options = choice_options,
+    .options = decided_options,
     .example = "  $ conclave decided cluster-key\n"
                "  3f0c6a52-6f1d-4a0e-9a53-1f6f1d8b2f11\n",
     .exits = 1u << EXIT_ABSENT,
     .run = run_decided,
 };
 
+struct forget_options {
+    bool prefix, all;
+};
+static const struct option_spec forget_options[] = {
+    {0, "prefix", NULL, OPTION_FLAG, offsetof(struct forget_options, prefix), 0, 0, PREFIX_HELP},
+    {0, "all", NULL, OPTION_FLAG, offsetof(struct forget_options, all), 0, 0,
+     "with --prefix: allow the NAME '', which selects all decisions"},
+    {0},
+};
+
 static int run_forget(struct cli *cli, struct args *args) {
-    bool prefix = false;
+    struct forget_options forget = {0};
     struct words words;
-    int ends = cli_read(cli, args, &prefix, &words);
+    int ends = cli_read(cli, args, &forget, &words);
     if (ends >= 0) return ends;
     const char *name = words.word[0];
-    if (prefix ? !check_prefix(name) : !check_name(name)) return EXIT_USAGE;
+    bool prefix = forget.prefix;
+    if (forget.all && !prefix) return usage_error("--all can only be used with --prefix.");
+    if (!(prefix ? check_prefix(name) && check_deleted_prefix(name, forget.all) : check_name(name)))
+        return EXIT_USAGE;
     enum exit_status opened = prefix ? cli_open_prefix(cli, name) : cli_open_for(cli, name);
     if (opened != EXIT_DONE) return (int)opened;
     if (prefix) return keys_delete(cli, name, strlen(name), true);
@@ -126,7 +150,7 @@ const struct subcommand subcommand_forget = {
     .name = "forget",
     .words = "NAME",
     .summary = "remove an old decision",
-    .options = choice_options,
+    .options = forget_options,
     .help =
         "This makes room for new decisions. The decision can no longer be read. Its name stays "
         "reserved until the cluster needs the space, so that a late proposal cannot decide it "

@@ -8,8 +8,8 @@
 #include "txn_text.h"
 
 struct del {
-    bool prefix, atomic;
-    uint64_t version;
+    bool prefix, atomic, all;
+    uint64_t revision, version;
     const char *until;
     struct fences fences;
 };
@@ -23,6 +23,8 @@ static const struct option_spec del_options[] = {
      "with --prefix: delete them all in one revision"},
     {0, "until", "END", OPTION_TEXT, offsetof(struct del, until), 0, 0,
      "delete all keys from NAME up to, but not including, END, in one revision"},
+    {0, "all", NULL, OPTION_FLAG, offsetof(struct del, all), 0, 0,
+     "with --prefix or --until: allow the NAME '', which selects all keys"},
     FENCE_OPTIONS(struct del),
     {0},
 };
@@ -130,10 +132,14 @@ static const char *contradiction(const struct del *del, bool is_fenced) {
     if (is_fenced && (del->prefix || del->until))
         return "--if-lock, --if-exclusive and --if-leader are for a single key. For many, use "
                "conclave txn with del-prefix or del-range.";
+    if (del->revision && (del->prefix || del->until || del->version))
+        return "--if-revision cannot be combined with --if-version, --prefix or --until.";
     if (del->prefix && del->version)
         return "--prefix and --if-version cannot be combined: a version belongs to a single key.";
     if (del->until && (del->prefix || del->version))
         return "--until cannot be combined with --prefix or --if-version: choose one.";
+    if (del->all && !del->prefix && !del->until)
+        return "--all can only be used with --prefix or --until.";
     return del->atomic && !del->prefix && !del->until ? "--atomic can only be used with --prefix."
                                                       : NULL;
 }
@@ -148,7 +154,9 @@ static int run_del(struct cli *cli, struct args *args) {
     if (!fences_read(&del.fences, &options)) return EXIT_USAGE;
     const char *trouble = contradiction(&del, options.fence_count > 0);
     if (trouble) return usage_error("%s", trouble);
-    if (!key_name_read(words.word[0], del.prefix || del.until, &name)) return EXIT_USAGE;
+    if (!key_name_read(words.word[0], del.prefix || del.until, &name) ||
+        !check_deleted_prefix(name.shown, del.all))
+        return EXIT_USAGE;
     if (del.atomic || del.until) return delete_at_once(cli, &name, del.until);
     enum exit_status opened =
         (del.prefix ? key_open_prefix : key_open_for)(cli, name.bytes, name.length);
@@ -157,8 +165,10 @@ static int run_del(struct cli *cli, struct args *args) {
         pipeline_drain(cli->pipeline);
         return keys_delete(cli, name.bytes, name.length, false);
     }
+    bool is_long = options.fence_count;
     struct change *change =
-        (options.fence_count ? change_begin_alone : change_begin)(cli, name.shown, key_changed);
+        (is_long ? change_begin_alone : change_begin)(cli, name.shown, key_changed);
+    change->if_revision = del.revision;
     return change_end(cli, change,
                       conclave_key_delete_start(cli->handle, name.bytes, name.length, &options,
                                                 change_told, change));

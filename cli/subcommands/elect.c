@@ -11,6 +11,7 @@ struct elect {
     unsigned policy; // enum conclave_policy; UINT_MAX: not given
     uint64_t priority;
     uint64_t hold_off_ms;
+    struct value_source source;
     struct value value;
 };
 
@@ -26,6 +27,7 @@ static const struct option_spec options[] = {
      "with --policy preempt: wait this long before replacing a leader, so that a candidate that "
      "keeps failing does not disturb it all the time. If nobody leads, the candidate leads at "
      "once"},
+    VALUE_OPTIONS(struct elect),
     HOLD_OPTIONS,
     {0},
 };
@@ -64,8 +66,7 @@ static bool options_fit(struct elect *elect, const struct words *words) {
     if (elect->hold_off_ms && elect->policy != CONCLAVE_PREEMPT)
         return usage_refuse("--hold-off needs --policy preempt: with other policies, no "
                             "candidate replaces a leader.");
-    return check_name(words->word[0]) &&
-           read_value(words->word[1], output_manner.hex, &elect->value);
+    return check_name(words->word[0]) && read_value(words, 1, elect->source, &elect->value);
 }
 
 static int run_elect(struct cli *cli, struct args *args) {

@@ -4,7 +4,7 @@
 #include "listing.h"
 
 struct get {
-    bool prefix, keys_only, raw;
+    bool prefix, keys_only, raw, with_revision;
     bool decisions; // instead of keys
     uint64_t limit;
     struct records records;
@@ -19,6 +19,8 @@ static const struct option_spec get_options[] = {
      "print at most N keys (with --prefix)"},
     {0, "raw", NULL, OPTION_FLAG, offsetof(struct get, raw), 0, 0,
      "print only the bytes of the value, without a newline after them"},
+    {0, "with-revision", NULL, OPTION_FLAG, offsetof(struct get, with_revision), 0, 0,
+     "first print the revision of the value on a line of its own, for --if-revision"},
     {0},
 };
 
@@ -58,6 +60,7 @@ static enum conclave_status print_key(struct cli *cli, struct get *get,
         return CONCLAVE_OK;
     }
     const char *bytes = key->value;
+    if (get->with_revision) (void)printf("%ju\n", (uintmax_t)key->modified);
     output_bytes(bytes, key->value_length);
     bool ended = !output_manner.hex && key->value_length && bytes[key->value_length - 1] == '\n';
     if (!get->raw && !ended) (void)putchar('\n');
@@ -141,6 +144,9 @@ static int run_get(struct cli *cli, struct args *args) {
         return usage_error(words.count
                                ? "--keys-only and --limit can only be used with --prefix."
                                : "NAME is missing. To list all keys: conclave get --prefix.");
+    if (get.prefix && get.with_revision)
+        return usage_error("--with-revision is for a single key. A list shows each key's revision "
+                           "as 'modified'.");
     struct key_name name;
     if (!key_name_read(words.count ? words.word[0] : "", get.prefix, &name)) return EXIT_USAGE;
     enum exit_status opened =
@@ -154,7 +160,7 @@ static int run_get(struct cli *cli, struct args *args) {
         conclave_key_get(cli->handle, name.bytes, name.length, flags, &key);
     if (status == CONCLAVE_OK) status = print_key(cli, &get, key);
     conclave_free(key);
-    return status == CONCLAVE_OK ? EXIT_DONE : key_failed(cli, name.shown, status, 0);
+    return status == CONCLAVE_OK ? EXIT_DONE : key_failed(cli, name.shown, status);
 }
 
 const struct subcommand subcommand_get = {

@@ -18,6 +18,7 @@ typedef enum conclave_status visit_fn(void *context, const struct conclave_entry
 struct internal_walk {
     struct cli *cli;
     struct key_name prefix;
+    const bool *all; // the option --all, if the walk deletes
     visit_fn *visit;
     void *context;
 };
@@ -65,6 +66,7 @@ static int begin_walk(struct internal_walk *walk, struct args *args, void *optio
     int ends = cli_read(walk->cli, args, options, &words);
     if (ends >= 0) return ends;
     if (!key_name_read(words.count ? words.word[0] : "", true, &walk->prefix)) return EXIT_USAGE;
+    if (walk->all && !check_deleted_prefix(walk->prefix.shown, *walk->all)) return EXIT_USAGE;
     enum exit_status opened = cli_open_prefix(walk->cli, "");
     if (opened != EXIT_DONE) return (int)opened;
     pipeline_drain(walk->cli->pipeline);
@@ -180,7 +182,7 @@ const struct subcommand subcommand_internal_list = {
 
 // A batch fits into one request. A longer one would need room, which a full cluster does not have.
 struct cleanup {
-    bool force, znodes, consul;
+    bool all, force, znodes, consul;
     struct cli *cli;
     uint64_t deleted, leased, spared, spared_znodes, spared_consul;
     uint32_t count, bytes; // of the batch, as the cluster gets it
@@ -265,7 +267,8 @@ static void print_cleanup(const struct cleanup *cleanup) {
 
 static int run_del(struct cli *cli, struct args *args) {
     struct cleanup cleanup = {.cli = cli};
-    struct internal_walk walk = {cli, .visit = delete_key, .context = &cleanup};
+    struct internal_walk walk = {cli, .all = &cleanup.all, .visit = delete_key,
+                                 .context = &cleanup};
     int ends = begin_walk(&walk, args, &cleanup);
     if (ends >= 0) return ends;
     enum conclave_status status;
@@ -279,6 +282,8 @@ static int run_del(struct cli *cli, struct args *args) {
 }
 
 static const struct option_spec del_options[] = {
+    {0, "all", NULL, OPTION_FLAG, offsetof(struct cleanup, all), 0, 0,
+     "allow the PREFIX '', which selects all names"},
     {0, "force", NULL, OPTION_FLAG, offsetof(struct cleanup, force), 0, 0,
      "also delete the kinds that gateways write, except znode, consul and delay"},
     {0, "znodes", NULL, OPTION_FLAG, offsetof(struct cleanup, znodes), 0, 0,
@@ -294,8 +299,8 @@ const struct subcommand subcommand_internal_del = {
     .words = "PREFIX",
     .summary = "delete the internal keys that no gateway needs",
     .options = del_options,
-    .help = "Deletes the keys of the kind 'other' that 'conclave internal list PREFIX' shows. Use "
-            "'' for all names. A key with a lease always stays until that lease ends. Gateways "
+    .help = "Deletes the keys of the kind 'other' that 'conclave internal list PREFIX' shows. "
+            "A key with a lease always stays until that lease ends. Gateways "
             "keep working after --force too, but they lose their common time of day, and the "
             "revision of their last compaction. The deletion is not atomic, and you can repeat it.",
     .example = "  $ conclave internal del team-a/\n"

@@ -57,17 +57,25 @@ const struct subcommand subcommand_leader = {
 
 // ---------------------------------------------------------------- the leader itself
 
-static const struct option_spec options[] = {
-    {0, "token", "TOKEN", OPTION_NUMBER, 0, 1, UINT64_MAX,
-     "the leader's token (default: CONCLAVE_TOKEN, which conclave elect sets for its command)"},
-    {0},
+struct leader_options {
+    uint64_t token;
+    struct value_source source;
 };
 
-// Reads NAME and the token, and opens the cluster. Returns -1 to continue, or the exit status.
+// clang-format off
+#define TOKEN_OPTION                                                                               \
+    {0, "token", "TOKEN", OPTION_NUMBER, offsetof(struct leader_options, token), 1, UINT64_MAX,    \
+     "the leader's token (default: CONCLAVE_TOKEN, which conclave elect sets for its command)"}
+// clang-format on
+static const struct option_spec proclaim_options[] = {
+    TOKEN_OPTION, VALUE_OPTIONS(struct leader_options), {0}};
+static const struct option_spec resign_options[] = {TOKEN_OPTION, {0}};
+
+// Reads NAME and the options, and opens the cluster. Returns -1 to continue, or the exit status.
 static int begin_leader_subcommand(struct cli *cli, struct args *args, struct words *words,
-                                   uint64_t *token) {
-    *token = 0;
-    int ends = cli_read(cli, args, token, words);
+                                   struct leader_options *leader) {
+    uint64_t *token = &leader->token;
+    int ends = cli_read(cli, args, leader, words);
     if (ends >= 0) return ends;
     const char *given = getenv("CONCLAVE_TOKEN");
     if (*token == 0 && !given)
@@ -95,20 +103,20 @@ static int end_leader_subcommand(struct cli *cli, const char *name, enum conclav
 static int run_proclaim(struct cli *cli, struct args *args) {
     struct words words;
     struct value value;
-    uint64_t token;
-    int ends = begin_leader_subcommand(cli, args, &words, &token);
+    struct leader_options leader = {0};
+    int ends = begin_leader_subcommand(cli, args, &words, &leader);
     if (ends >= 0) return ends;
-    if (!read_value(words.word[1], output_manner.hex, &value)) return EXIT_USAGE;
+    if (!read_value(&words, 1, leader.source, &value)) return EXIT_USAGE;
     const char *name = words.word[0];
     return end_leader_subcommand(
-        cli, name, conclave_proclaim(cli->handle, name, token, value.bytes, value.length));
+        cli, name, conclave_proclaim(cli->handle, name, leader.token, value.bytes, value.length));
 }
 
 const struct subcommand subcommand_proclaim = {
     .name = "proclaim",
     .words = "NAME VALUE",
     .summary = "change the leader's value (leader only)",
-    .options = options,
+    .options = proclaim_options,
     .example = "  $ conclave elect db starting -- sh -c 'conclave proclaim db ready; ...'\n",
     .exits = 1u << EXIT_LOST,
     .run = run_proclaim,
@@ -116,20 +124,20 @@ const struct subcommand subcommand_proclaim = {
 
 static int run_resign(struct cli *cli, struct args *args) {
     struct words words;
-    uint64_t token;
-    int ends = begin_leader_subcommand(cli, args, &words, &token);
+    struct leader_options leader = {0};
+    int ends = begin_leader_subcommand(cli, args, &words, &leader);
     if (ends >= 0) return ends;
     // The library announces a release only for CONCLAVE_TOKEN, and with a shorter timeout.
-    announce_release(words.word[0], token, GUARD_TIMEOUT_MS);
+    announce_release(words.word[0], leader.token, GUARD_TIMEOUT_MS);
     return end_leader_subcommand(cli, words.word[0],
-                                 conclave_resign(cli->handle, words.word[0], token));
+                                 conclave_resign(cli->handle, words.word[0], leader.token));
 }
 
 const struct subcommand subcommand_resign = {
     .name = "resign",
     .words = "NAME",
     .summary = "stop leading; the next candidate takes over",
-    .options = options,
+    .options = resign_options,
     .help =
         "A command under conclave elect resigns when it ends. If it runs conclave resign before, "
         "it keeps running. If any other process resigns for it, it is killed, as after "

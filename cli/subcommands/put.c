@@ -21,12 +21,23 @@ static void key_written(const char *name, uint64_t version, uint64_t revision) {
     cli_print(&records, NULL, NULL);
 }
 
-int key_failed(struct cli *cli, const char *name, enum conclave_status status, uint64_t version) {
-    if (status == CONCLAVE_CONFLICT)
-        return fail_with(EXIT_CONFLICT, "conflict",
-                         "Key '%s' already has version %ju, so nothing was changed: read it before "
-                         "you try again.",
-                         name, (uintmax_t)version);
+// It does not tell the present revision: a retry with that would overwrite an unseen value.
+static int revision_differs(const char *name, uint64_t revision) {
+    return fail_with(EXIT_CONFLICT, "conflict",
+                     "Key '%s' does not have revision %ju, so nothing was changed: read it before "
+                     "you try again.",
+                     name, (uintmax_t)revision);
+}
+
+static int report_conflict(const struct change *change) {
+    if (change->if_revision) return revision_differs(change->name, change->if_revision);
+    return fail_with(EXIT_CONFLICT, "conflict",
+                     "Key '%s' already has version %ju, so nothing was changed: read it before "
+                     "you try again.",
+                     change->name, (uintmax_t)change->result.version);
+}
+
+int key_failed(struct cli *cli, const char *name, enum conclave_status status) {
     if (status == CONCLAVE_NOT_FOUND)
         return fail_with(EXIT_ABSENT, "not_found", "There is no key '%s'.", name);
     char what[32 + KEY_SHOWN_BYTES];
@@ -77,10 +88,16 @@ bool fences_read(struct fences *fences, struct conclave_write_options *options) 
                             {"--if-leader", CONCLAVE_IF_LEADER}};
     options->fences = fences->steps;
     for (int i = 0; i < FENCE_KINDS; i++) {
-        if (!fences->given[i]) continue;
-        struct conclave_step *step = &fences->steps[options->fence_count++];
-        *step = (struct conclave_step){.kind = kinds[i].kind};
-        if (!read_fence(kinds[i].option, fences->given[i], fences->names[i], step)) return false;
+        for (uint32_t j = 0; j < fences->given[i].count; j++) {
+            size_t n = options->fence_count++;
+            if (n == CONCLAVE_FENCES_MAX)
+                return usage_refuse("A write has at most %d fences. For more, use conclave txn.",
+                                    CONCLAVE_FENCES_MAX);
+            fences->steps[n] = (struct conclave_step){.kind = kinds[i].kind};
+            if (!read_fence(kinds[i].option, fences->given[i].texts[j], fences->names[n],
+                            &fences->steps[n]))
+                return false;
+        }
     }
     return true;
 }
@@ -89,8 +106,9 @@ bool fences_read(struct fences *fences, struct conclave_write_options *options) 
 
 struct put_options {
     bool create, replace, sequential;
-    uint64_t version, lease, ttl_ms;
+    uint64_t revision, version, lease, ttl_ms;
     struct fences fences;
+    struct value_source source;
 };
 
 static const struct option_spec put_options[] = {
@@ -99,7 +117,7 @@ static const struct option_spec put_options[] = {
     {0, "replace", NULL, OPTION_FLAG, offsetof(struct put_options, replace), 0, 0,
      "write only if the key exists"},
     {0, "if-version", "N", OPTION_NUMBER, offsetof(struct put_options, version), 1, UINT64_MAX,
-     "write only if the key has this version"},
+     "write only if the key has this version. Versions repeat after a deletion or a restore"},
     {0, "sequential", NULL, OPTION_FLAG, offsetof(struct put_options, sequential), 0, 0,
      "create a new key, named NAME and a rising number of 20 digits; only its name is printed"},
     {0, "lease", "LEASE", OPTION_NUMBER, offsetof(struct put_options, lease), 1, UINT64_MAX - 1,
@@ -107,6 +125,7 @@ static const struct option_spec put_options[] = {
     {0, "ttl", "DURATION", OPTION_MS, offsetof(struct put_options, ttl_ms), 1,
      CONCLAVE_LONG_TTL_MS_MAX, "delete the key after this time, unless it is written again"},
     FENCE_OPTIONS(struct put_options),
+    VALUE_OPTIONS(struct put_options),
     {0},
 };
 
@@ -114,8 +133,8 @@ int key_changed(struct cli *cli, const struct change *change) {
     const struct conclave_result *result = &change->result;
     if (result->status == CONCLAVE_BAD_REQUEST && result->step == CONCLAVE_NO_STEP)
         return (int)cli_admin_failed(cli, "This write", result->status);
-    if (result->status != CONCLAVE_OK)
-        return key_failed(cli, change->name, result->status, result->version);
+    if (result->status == CONCLAVE_CONFLICT) return report_conflict(change);
+    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status);
     char name[KEY_SHOWN_BYTES + CONCLAVE_SEQUENTIAL_DIGITS];
     if (change->sequential)
         (void)snprintf(name, sizeof name, "%s%0*ju", change->name, CONCLAVE_SEQUENTIAL_DIGITS,
@@ -129,10 +148,11 @@ int key_changed(struct cli *cli, const struct change *change) {
 }
 
 static const char *contradiction(const struct put_options *put) {
-    if (put->create + put->replace + put->sequential + (put->version > 0) > 1)
-        return "--create, --replace, --if-version and --sequential cannot be combined: choose one.";
-    const char *const *fences = put->fences.given;
-    if (put->sequential && (fences[0] || fences[1] || fences[2]))
+    if (put->create + put->replace + put->sequential + (put->version > 0) + (put->revision > 0) > 1)
+        return "--create, --replace, --if-revision, --if-version and --sequential cannot be "
+               "combined: choose one.";
+    const struct option_list *fences = put->fences.given;
+    if (put->sequential && (fences[0].count || fences[1].count || fences[2].count))
         return "--sequential cannot be combined with --if-lock, --if-exclusive or --if-leader.";
     return put->ttl_ms && (put->lease || put->sequential)
                ? "--ttl cannot be combined with --lease or --sequential."
@@ -156,7 +176,7 @@ static int run_put(struct cli *cli, struct args *args) {
                                              .ttl_ms = put.ttl_ms};
     uint32_t most = put.sequential ? CONCLAVE_VALUE_MAX : CONCLAVE_LARGE_MAX;
     if (!key_name_read(words.word[0], false, &name) || !fences_read(&put.fences, &options) ||
-        !read_bytes(words.word[1], output_manner.hex, new_value, most, &length))
+        !read_bytes(&words, 1, put.source, new_value, most, &length))
         return EXIT_USAGE;
     enum exit_status opened = key_open_for(cli, name.bytes, name.length);
     if (opened != EXIT_DONE) return (int)opened;
@@ -164,6 +184,7 @@ static int run_put(struct cli *cli, struct args *args) {
     struct change *change =
         (is_long ? change_begin_alone : change_begin)(cli, name.shown, key_changed);
     change->sequential = put.sequential;
+    change->if_revision = put.revision;
     return change_end(cli, change,
                       conclave_key_put_start(cli->handle, name.bytes, name.length, new_value,
                                              length, &options, change_told, change));
@@ -175,10 +196,12 @@ const struct subcommand subcommand_put = {
     .summary = "write a key",
     .options = put_options,
     .help = "The VALUE - is read from standard input, @FILE from a file; @@x means the text @x. "
-            "Put -- before a VALUE that begins with a dash. A value has at most 1.5 MiB.",
+            "Put -- before a VALUE that begins with a dash. After --, these three forms are "
+            "refused. So a script stores any text with: put --literal -- \"$name\" \"$value\". "
+            "A value has at most 1.5 MiB.",
     .example = "  $ conclave put config/mode blue\n"
                "  config/mode version=1 revision=1885657522765966\n"
-               "  $ conclave put config/mode green --if-version 1\n"
+               "  $ conclave put config/mode green --if-revision 1885657522765966\n"
                "  $ conclave put jobs/ @job.json --sequential\n"
                "  jobs/00001885657522765971\n",
     .exits = 1u << EXIT_LOST | 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
@@ -196,7 +219,7 @@ static int number_changed(struct cli *cli, const struct change *change) {
                          "The value of key '%s' is not a whole number, or the sum does not fit "
                          "into 64 bits: nothing was changed.",
                          change->name);
-    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status, 0);
+    if (result->status != CONCLAVE_OK) return key_failed(cli, change->name, result->status);
     struct records records;
     struct cell *cells = records_begin_one(&records, change->columns);
     cell_number(&cells[0], (uint64_t)result->sum);
@@ -276,15 +299,39 @@ const struct subcommand subcommand_raise = {
 
 #define CAS_AGAIN (-1)
 
-// The key had another value, or none. Returns the exit status, or CAS_AGAIN if it has this one now.
-static int report_other_value(struct cli *cli, const struct key_name *name,
-                              const struct conclave_step *old) {
+struct cas_options {
+    uint64_t revision;
+    struct value_source source;
+};
+
+static const struct option_spec cas_options[] = {
+    {0, "if-revision", "N", OPTION_NUMBER, offsetof(struct cas_options, revision), 1, UINT64_MAX,
+     "the key must also be unchanged since get --with-revision printed N"},
+    VALUE_OPTIONS(struct cas_options),
+    {0},
+};
+
+struct swap {
+    struct key_name name;
+    uint64_t revision; // 0: any
+    size_t count;
+    struct conclave_step steps[3]; // the first one compares the value
+};
+
+// A condition did not hold. Returns the exit status, or CAS_AGAIN if all of them hold now.
+static int report_other_value(struct cli *cli, const struct swap *swap) {
+    const struct key_name *name = &swap->name;
+    const struct conclave_step *old = swap->steps;
     const struct conclave_entry *key;
     if (conclave_key_get(cli->handle, name->bytes, name->length, 0, &key) == CONCLAVE_NOT_FOUND)
         return fail_with(
             EXIT_ABSENT, "not_found",
             "There is no key '%s', so nothing was written. To create it: conclave put --create.",
             name->shown);
+    if (key && swap->revision && key->modified != swap->revision) {
+        conclave_free(key);
+        return revision_differs(name->shown, swap->revision);
+    }
     bool is_equal = key && key->value_length == old->value_length &&
                     memcmp(key->value, old->value, old->value_length) == 0;
     bool is_short = key && key->value_length <= CONCLAVE_VALUE_MAX;
@@ -313,41 +360,53 @@ static void print_swapped(struct cli *cli, const struct key_name *name,
     conclave_free(key);
 }
 
-static int try_cas(struct cli *cli, const struct key_name *name,
-                   const struct conclave_step steps[2]) {
+static int try_cas(struct cli *cli, const struct swap *swap) {
+    const struct key_name *name = &swap->name;
     const struct conclave_result *result;
-    enum conclave_status status = conclave_transact(cli->handle, steps, 2, &result);
+    enum conclave_status status = conclave_transact(cli->handle, swap->steps, swap->count, &result);
     int exit_status = EXIT_DONE;
     if (status == CONCLAVE_BAD_REQUEST)
         exit_status = transaction_failed(cli, "This write", status, result);
     else if (status != CONCLAVE_OK)
-        exit_status = key_failed(cli, name->shown, status, 0);
+        exit_status = key_failed(cli, name->shown, status);
     else if (result->succeeded)
         print_swapped(cli, name, result->results);
     else
-        exit_status = report_other_value(cli, name, steps);
+        exit_status = report_other_value(cli, swap);
     conclave_free(result);
     return exit_status;
 }
 
-static int run_cas(struct cli *cli, const struct words *words) {
-    struct key_name name;
+static void add_step(struct swap *swap, struct conclave_step step) {
+    step.name = swap->name.bytes;
+    step.name_length = swap->name.length;
+    swap->steps[swap->count++] = step;
+}
+
+static int run_cas(struct cli *cli, struct args *args) {
+    struct cas_options cas = {0};
+    struct words words;
     uint32_t old_length, new_length;
-    if (!key_name_read(words->word[0], false, &name) ||
-        !read_bytes(words->word[1], output_manner.hex, old_value, CONCLAVE_LARGE_MAX,
-                    &old_length) ||
-        !read_bytes(words->word[2], output_manner.hex, new_value, CONCLAVE_LARGE_MAX, &new_length))
+    int ends = cli_read(cli, args, &cas, &words);
+    if (ends >= 0) return ends;
+    if (!cas.source.literal && strcmp(words.word[1], "-") == 0 && strcmp(words.word[2], "-") == 0)
+        return usage_error("Only one of OLD and NEW can be read from standard input: put the "
+                           "other one into a file.");
+    struct swap swap = {.revision = cas.revision};
+    if (!key_name_read(words.word[0], false, &swap.name) ||
+        !read_bytes(&words, 1, cas.source, old_value, CONCLAVE_LARGE_MAX, &old_length) ||
+        !read_bytes(&words, 2, cas.source, new_value, CONCLAVE_LARGE_MAX, &new_length))
         return EXIT_USAGE;
-    enum exit_status opened = key_open_for(cli, name.bytes, name.length);
+    enum exit_status opened = key_open_for(cli, swap.name.bytes, swap.name.length);
     if (opened != EXIT_DONE) return (int)opened;
-    const struct conclave_step steps[] = {
-        {CONCLAVE_IF_VALUE, .name = name.bytes, .name_length = name.length, .value = old_value,
-         .value_length = old_length},
-        {CONCLAVE_DO_PUT, .name = name.bytes, .name_length = name.length, .value = new_value,
-         .value_length = new_length}};
+    add_step(&swap, (struct conclave_step){CONCLAVE_IF_VALUE, .value = old_value,
+                                           .value_length = old_length});
+    if (cas.revision)
+        add_step(&swap, (struct conclave_step){CONCLAVE_IF_MODIFIED, .revision = cas.revision});
+    add_step(&swap, (struct conclave_step){CONCLAVE_DO_PUT, CONCLAVE_STEP_KEEP_LEASE,
+                                           .value = new_value, .value_length = new_length});
     pipeline_drain(cli->pipeline);
-    int ends;
-    while ((ends = try_cas(cli, &name, steps)) == CAS_AGAIN) continue;
+    while ((ends = try_cas(cli, &swap)) == CAS_AGAIN) continue;
     return ends;
 }
 
@@ -355,12 +414,13 @@ const struct subcommand subcommand_cas = {
     .name = "cas",
     .words = "NAME OLD NEW",
     .summary = "write NEW if the key's value is OLD",
-    .help = "Compares values. To compare versions: conclave put --if-version.",
+    .options = cas_options,
+    .help = "The key keeps its lease or deadline. OLD and NEW are read like the VALUE of put.",
     .example = "  $ conclave cas config/mode blue green\n"
                "  config/mode version=2 revision=1885657522765967\n"
                "  $ conclave cas config/mode blue green\n"
                "  conclave: The value of key 'config/mode' is 'green', so nothing was written.\n",
     .exits = 1u << EXIT_ABSENT | 1u << EXIT_CONFLICT,
     .names = NAMES_KEYS,
-    .run_words = run_cas,
+    .run = run_cas,
 };

@@ -51,19 +51,19 @@ struct address_choice address_for_member(struct cli *cli, const char *given,
 #define FENCE_KINDS 3
 
 struct fences { // a fence is a condition that a token still holds a lock or leads
-    const char *given[FENCE_KINDS]; // NAME=TOKEN, in the order of the options below
-    char names[FENCE_KINDS][CONCLAVE_NAME_MAX + 1];
-    struct conclave_step steps[FENCE_KINDS];
+    struct option_list given[FENCE_KINDS]; // NAME=TOKEN, in the order of the options below
+    char names[CONCLAVE_FENCES_MAX][CONCLAVE_NAME_MAX + 1];
+    struct conclave_step steps[CONCLAVE_FENCES_MAX];
 };
 
 // For a subcommand whose options are in `type`, which has a field `fences`.
 // clang-format off
 #define FENCE_OPTIONS(type)                                                                        \
-    {0, "if-lock", "NAME=TOKEN", OPTION_TEXT, offsetof(type, fences.given[0]), 0, 0,               \
-     "only while this token holds this lock"},                                                     \
-    {0, "if-exclusive", "NAME=TOKEN", OPTION_TEXT, offsetof(type, fences.given[1]), 0, 0,          \
+    {0, "if-lock", "NAME=TOKEN", OPTION_LIST, offsetof(type, fences.given[0]), 0, 0,               \
+     "only while this token holds this lock. You can give up to 32 fences, and all must hold"},    \
+    {0, "if-exclusive", "NAME=TOKEN", OPTION_LIST, offsetof(type, fences.given[1]), 0, 0,          \
      "the same, and it must hold the lock exclusively"},                                           \
-    {0, "if-leader", "NAME=TOKEN", OPTION_TEXT, offsetof(type, fences.given[2]), 0, 0,             \
+    {0, "if-leader", "NAME=TOKEN", OPTION_LIST, offsetof(type, fences.given[2]), 0, 0,             \
      "only while this token leads this election"}
 // clang-format on
 
@@ -145,9 +145,8 @@ bool internal_is_shared_for(const struct conclave_entry *key, const char *prefix
 // Functions for keys and decisions: put.c writes keys, get.c reads them, del.c deletes them, and
 // decide.c uses the same functions for decisions.
 
-// Prints why `name` was not read or written; after a conflict, also the current version. Returns
-// the exit status.
-int key_failed(struct cli *cli, const char *name, enum conclave_status status, uint64_t version);
+// Prints why `name` was not read or written. Returns the exit status.
+int key_failed(struct cli *cli, const char *name, enum conclave_status status);
 
 // The same for a transaction. `result` may be NULL, and `what` begins the message.
 int transaction_failed(struct cli *cli, const char *what, enum conclave_status status,

@@ -238,7 +238,7 @@ const struct subcommand subcommand_txn = {
         "are optional.\n"
         "\n"
         "CONDITION is one of\n"
-        "  version NAME = 3        revision NAME < N       (0: the key does not exist)\n"
+        "  revision NAME = N       version NAME < 3        (0: the key does not exist)\n"
         "  value NAME != blue      exists NAME             missing NAME\n"
         "  lock NAME = TOKEN       leader NAME = TOKEN     (the token is current)\n"
         "  exclusive NAME = TOKEN                          (and not shared)\n"
@@ -254,8 +254,8 @@ const struct subcommand subcommand_txn = {
         "\n"
         "A transaction can have 8192 conditions and actions, and each value 1.5 MiB. If it has "
         "run, but a result could not be read, the exit status is 6.",
-    .example = "  $ conclave txn if version config/mode = 3 then put config/mode green\n"
-               "  put config/mode status=ok version=4 revision=1885657522765967\n"
+    .example = "  $ conclave txn if revision mode = 1885657522765966 then put mode green\n"
+               "  put mode status=ok version=4 revision=1885657522765967\n"
                "  $ conclave txn 'if lock deploy = 1885657522765966 then put deployed v2'\n",
     .exits = 1u << EXIT_CONFLICT,
     .run_words = run_txn,

@@ -62,14 +62,14 @@ headline "and deletes them"
 says "^deleted=$((others - 1)) kept=5" conclave internal del shop/
 if ! grep -q 'lease stay until it ends: 1\.' said || ! grep -q 'were kept: 4\..*--force' said; then die "$(cat said)"; fi
 says '"revision"' post web kv/put '{"key": <b>}'
-says '^deleted=0 kept=15' conclave internal del ''
+says '^deleted=0 kept=15' conclave internal del '' --all
 says '^deleted=4 kept=1' conclave internal del shop/ --force
 conclave identity remove shop --end-leases
 prints "$own other keys=0" kinds ""
 prints deleted=0 conclave del shop/ --prefix
 
 headline "the gateways survive --force"
-says '^deleted=4 kept=6' conclave internal del '' --force
+says '^deleted=4 kept=6' conclave internal del '' --all --force
 says '"keys":\["bGVhc2Vk"\]' post web lease/timetolive '{"ID": 7, "keys": true}'
 says "${GATEWAY_URL[1]}" post web cluster/member/list '{"linearizable": true}'
 says 'has been compacted' post web kv/range "{\"key\": <a>, \"revision\": $((revision - 1))}"

@@ -91,19 +91,47 @@ static void hexadecimal_values_are_whole_bytes(void **state) {
                               &value.length));
 }
 
+// Reads the only word of a command line, which may come after "--".
+static bool value_of(const char *text, struct value_source source, bool after_dashes,
+                     struct value *value) {
+    char *word = strdupa(text);
+    const struct words words = {.word = &word, .count = 1, .before_dashes = !after_dashes};
+    return read_value(&words, 0, source, value);
+}
+
 static void an_at_sign_names_a_file_and_two_are_one(void **state) {
+    const struct value_source plain = {0}, from_file = {.from_file = true};
     struct value value;
     char path[] = "@/tmp/conclave-words.XXXXXX";
     int file = mkstemp(path + 1);
     assert_int_equal(write(file, "a\0b\n", 4), 4);
-    assert_true(read_value(path, false, &value));
+    assert_true(value_of(path, plain, false, &value));
     assert_int_equal(value.length, 4);
     assert_memory_equal(value.bytes, "a\0b\n", 4);
+    assert_false(value_of(path, plain, true, &value));
+    assert_false(value_of(path, from_file, false, &value));
+    assert_true(value_of(path + 1, from_file, true, &value));
+    assert_int_equal(value.length, 4);
     (void)close(file);
     (void)unlink(path + 1);
-    assert_false(read_value(path, false, &value));
-    assert_true(read_value("@@home", false, &value));
+    assert_false(value_of(path, plain, false, &value));
+    assert_true(value_of("@@home", plain, false, &value));
     assert_string_equal(value.bytes, "@home");
+}
+
+static void a_value_after_dashes_is_literal_or_refused(void **state) {
+    static const char *const texts[] = {"-", "@", "@/dev/null", "@@home", "", "--", "-x", "a@b"};
+    struct value value;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        assert_int_equal(value_of(texts[i], (struct value_source){0}, true, &value), i >= 4);
+        if (i >= 4) assert_string_equal(value.bytes, texts[i]);
+        for (int after_dashes = 0; after_dashes < 2; after_dashes++) {
+            assert_true(
+                value_of(texts[i], (struct value_source){.literal = true}, after_dashes, &value));
+            assert_string_equal(value.bytes, texts[i]);
+        }
+    }
+    assert_false(value_of("/dev/null", (struct value_source){true, true}, false, &value));
 }
 
 // ---------------------------------------------------------------- quotes
@@ -263,6 +291,7 @@ int main(void) {
         cmocka_unit_test(integers_have_64_bits_and_a_sign),
         cmocka_unit_test(hexadecimal_values_are_whole_bytes),
         cmocka_unit_test(an_at_sign_names_a_file_and_two_are_one),
+        cmocka_unit_test(a_value_after_dashes_is_literal_or_refused),
         cmocka_unit_test(words_are_split_like_in_a_shell),
         cmocka_unit_test(an_unclosed_quote_is_reported_with_its_place),
         cmocka_unit_test(each_form_of_a_transaction_is_read),
