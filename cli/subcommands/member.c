@@ -1,15 +1,18 @@
 // conclave member: lists and changes the members of a running cluster. A change only sets a goal, which
 // the cluster reaches by itself. So these subcommands can be repeated or interrupted at any time.
+// They succeed only when the goal is reached, because a script's next step may destroy a node.
 #include <unistd.h>
 
 #include "survey.h"
 
-#define POLL_US         50000
-#define DEFAULT_WAIT_MS 2000 // without --wait. If all nodes run, a small cluster needs much less
-#define TRIES_MAX       5    // while other changes get in between
-#define WAITS_BYTES     80
-#define WAITS_START     "the node to start"
-#define WAITS_MOVE      "the node to leave its old address"
+#define POLL_US        50000
+#define STALL_MS       30000 // without --wait: the limit, not counting while a node catches up
+#define TELL_MS        2000  // if all nodes run, a small cluster needs much less
+#define TRIES_MAX      5     // while other changes get in between
+#define WAITS_BYTES    80
+#define WAITS_START    "the node to start"
+#define WAITS_CATCH_UP "the node to catch up"
+#define WAITS_MOVE     "the node to leave its old address"
 
 struct member_listing { // of all groups
     uint32_t groups;
@@ -56,6 +59,11 @@ static const struct conclave_member *find_member(const struct conclave_members *
     return NULL;
 }
 
+static const char *waits_to_work(const struct conclave_member *member) {
+    if (member->state == CONCLAVE_MEMBER_SILENT) return WAITS_START;
+    return member->state == CONCLAVE_MEMBER_CATCHES_UP ? WAITS_CATCH_UP : NULL;
+}
+
 // What keeps the member from its goal. NULL: it has reached it.
 static const char *waits_for(const struct conclave_members *members,
                              const struct conclave_member *member, char text[WAITS_BYTES]) {
@@ -69,9 +77,7 @@ static const char *waits_for(const struct conclave_members *members,
     }
     if (member->goal == CONCLAVE_GOAL_GONE) return "a working majority without it";
     if (member->goal == CONCLAVE_GOAL_LEARNER || member->votes) return NULL;
-    if (member->state == CONCLAVE_MEMBER_SILENT) return WAITS_START;
-    return member->state == CONCLAVE_MEMBER_CATCHES_UP ? "the node to catch up"
-                                                       : "a working majority with it";
+    return waits_to_work(member) ?: "a working majority with it";
 }
 
 // ---------------------------------------------------------------- list
@@ -148,6 +154,7 @@ struct member_options {
     uint32_t rank;
     const char *with;
     uint64_t wait_ms; // 0: not given
+    bool no_wait;
 };
 
 // Reads "ID", or "ID@HOST:PORT" if `address` is not NULL. False: an error was printed.
@@ -177,6 +184,8 @@ static bool parse_rank(const char *text, uint32_t *rank) {
 
 static bool parse_words(struct member_options *request, const struct words *words) {
     struct conclave_member_request *change = &request->change;
+    if (request->no_wait && request->wait_ms)
+        return usage_refuse("--wait and --no-wait cannot be combined: choose one.");
     if (change->action == NO_ACTION && !parse_rank(words->word[1], &request->rank)) return false;
     if (change->action == CONCLAVE_MEMBER_MOVE) change->address = words->word[1];
     if (change->action != CONCLAVE_MEMBER_REPLACE)
@@ -217,25 +226,57 @@ static enum exit_status send_change(struct cli *cli, struct member_options *requ
     return fail_with(exit_status_of(status), conclave_status_name(status), "%s", error);
 }
 
+// Does this table have the goal that the change has set?
+static bool has_goal(const struct conclave_members *members,
+                     const struct conclave_member_request *change) {
+    const struct conclave_member *member = find_member(members, change->id);
+    const struct conclave_member *old = find_member(members, change->old);
+    if (change->action == CONCLAVE_MEMBER_REMOVE)
+        return !member || member->goal == CONCLAVE_GOAL_GONE;
+    if (change->action == CONCLAVE_MEMBER_MOVE || change->action == NO_ACTION) return member;
+    if (!member || (old && old->goal != CONCLAVE_GOAL_GONE)) return false;
+    return member->goal == CONCLAVE_GOAL_VOTER ||
+           (member->goal == CONCLAVE_GOAL_LEARNER && change->action != CONCLAVE_MEMBER_PROMOTE);
+}
+
+// change->version is that of the table before the change.
+static bool is_cancelled(const struct member_listing *listing,
+                         const struct conclave_member_request *change) {
+    return change->action != CONCLAVE_MEMBER_LEAD && listing->group[0].version > change->version &&
+           !has_goal(&listing->group[0], change);
+}
+
+static const char *group_waits_for(const struct conclave_members *members,
+                                   const struct conclave_member_request *change,
+                                   char text[WAITS_BYTES]) {
+    const struct conclave_member *member = find_member(members, change->id);
+    bool moves = change->action == CONCLAVE_MEMBER_MOVE;
+    if (!has_goal(members, change)) return "the leader";
+    if (!member || change->action == NO_ACTION) return NULL;
+    if (moves && member->at_old_address) return WAITS_MOVE;
+    const char *waits = waits_for(members, member, text);
+    if (moves && member->goal == CONCLAVE_GOAL_GONE) waits = NULL;
+    // A learner has its role at once, and a moved node its address, even if it has never run there.
+    if (!waits && (moves || !member->votes)) waits = waits_to_work(member);
+    for (uint32_t i = 0; i < members->count && !waits && change->old != 0; i++) {
+        const struct conclave_member *old = &members->list[i];
+        if (old->id == change->old || old->successor == change->id)
+            waits = waits_for(members, old, text);
+    }
+    return waits;
+}
+
 // What this change still waits for, in any group. NULL: nothing.
 static const char *change_waits_for(const struct member_listing *listing,
                                     const struct conclave_member_request *change,
                                     char text[WAITS_BYTES]) {
+    if (change->action == CONCLAVE_MEMBER_LEAD) return NULL; // the new leader has answered it
     for (const struct conclave_members *members = listing->group;
          members < listing->group + listing->groups; members++) {
-        const struct conclave_member *member = find_member(members, change->id);
-        const char *waits =
-            member && change->action != NO_ACTION ? waits_for(members, member, text) : NULL;
-        if (change->action == CONCLAVE_MEMBER_MOVE && member && member->at_old_address)
-            waits = WAITS_MOVE;
-        for (uint32_t i = 0; i < members->count && !waits && change->old != 0; i++) {
-            const struct conclave_member *old = &members->list[i];
-            if (old->id == change->old || old->successor == change->id)
-                waits = waits_for(members, old, text);
-        }
         if (members->version < listing->group[0].version ||
             members->count != listing->group[0].count)
             return "the other groups";
+        const char *waits = group_waits_for(members, change, text);
         if (waits) return waits;
     }
     return NULL;
@@ -248,31 +289,58 @@ static const char *advice_for(const struct cli *cli, const char *waits) {
            "certificate: 'conclave cluster extend' makes the right ones.";
 }
 
-static enum exit_status await_change(struct cli *cli, const struct member_options *request) {
-    static struct member_listing listing;
-    uint64_t until_ms = loop_now_ms() + (request->wait_ms ? request->wait_ms : DEFAULT_WAIT_MS);
-    char text[WAITS_BYTES];
-    const char *waits;
+static void tell_unfinished(const struct cli *cli, const struct member_options *request,
+                            const char *waits) {
+    bool may_start_later = !request->no_wait && strcmp(waits, WAITS_START) == 0;
+    if (request->no_wait && output_manner.format == OUTPUT_JSON) return;
+    (void)fflush(stdout);
+    output_error(
+        "wait_timeout",
+        "The cluster has stored the change, and completes it by itself. It waits for %s.%s%s%s",
+        waits, advice_for(cli, waits),
+        request->no_wait ? "" : " To wait longer, repeat the command.",
+        may_start_later ? " If your script starts the node only afterwards, add --no-wait." : "");
+}
+
+// Returns when the change is complete or cancelled, or when the time is over. *waits is NULL only
+// if it is complete.
+static enum exit_status follow_change(struct cli *cli, const struct member_options *request,
+                                      struct member_listing *listing, const char **waits) {
+    static char text[WAITS_BYTES];
+    char told[WAITS_BYTES] = "";
+    uint64_t began_ms = loop_now_ms(), until_ms = began_ms + (request->wait_ms ?: STALL_MS);
     for (;; (void)usleep(POLL_US)) {
-        enum exit_status status = list_groups(cli, &listing);
-        if (status != EXIT_DONE)
+        if (list_groups(cli, listing) != EXIT_DONE)
             return fail_with(EXIT_UNSURE, "unknown",
                              "The cluster has stored the change, and completes it by itself.");
-        waits = change_waits_for(&listing, &request->change, text);
-        if (!waits || loop_now_ms() >= until_ms) break;
+        if (is_cancelled(listing, &request->change))
+            return fail_with(
+                EXIT_REFUSED, "cancelled",
+                "Another command has cancelled this change: see conclave member list.");
+        *waits = change_waits_for(listing, &request->change, text);
+        uint64_t now_ms = loop_now_ms();
+        if (!*waits || request->no_wait) return EXIT_DONE;
+        if (!request->wait_ms && strcmp(*waits, WAITS_CATCH_UP) == 0) until_ms = now_ms + STALL_MS;
+        if (now_ms >= until_ms) return EXIT_DONE;
+        if (now_ms < began_ms + TELL_MS || output_manner.format == OUTPUT_JSON ||
+            strcmp(told, *waits) == 0)
+            continue;
+        output_error("waiting", "The change is stored. Waiting for %s.", *waits);
+        (void)snprintf(told, sizeof told, "%s", *waits);
     }
+}
+
+static enum exit_status await_change(struct cli *cli, const struct member_options *request) {
+    static struct member_listing listing;
+    const char *waits = NULL;
+    enum exit_status status = follow_change(cli, request, &listing, &waits);
+    if (status != EXIT_DONE) return status;
     print_listing(&listing);
-    if (waits && (request->wait_ms || output_manner.format != OUTPUT_JSON)) {
-        (void)fflush(stdout);
-        output_error(
-            "wait_timeout",
-            "The cluster has stored the change, and completes it by itself. It waits for %s.%s",
-            waits, advice_for(cli, waits));
-    }
+    if (waits) tell_unfinished(cli, request, waits);
     const struct conclave_member_request *change = &request->change;
     uint16_t leaves = change->action == CONCLAVE_MEMBER_REMOVE ? change->id : change->old;
     if (leaves != 0) shared_secret_warn(cli, &listing.group[0], leaves);
-    return waits && request->wait_ms ? EXIT_WAITED : EXIT_DONE;
+    return waits && !request->no_wait ? EXIT_WAITED : EXIT_DONE;
 }
 
 static int run_change(struct cli *cli, struct args *args, enum conclave_member_action action) {
@@ -306,30 +374,31 @@ RUN(run_rank, NO_ACTION)
 // ---------------------------------------------------------------- the subcommands
 
 #define AT(field) offsetof(struct member_options, field)
-#define WAIT_OPTION                                                                                \
-    {                                                                                              \
-        0, "wait", "DURATION", OPTION_MS, AT(wait_ms), 1, CONCLAVE_TTL_MS_MAX,                     \
-            "wait this long for the change to be complete, and exit with status 4 if it is not"    \
-    }
-#define CHANGE_EXITS                                                                               \
-    (1u << EXIT_WAITED | 1u << EXIT_UNSURE | 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED)
+// clang-format off
+#define WAIT_OPTIONS                                                                               \
+    {0, "wait", "DURATION", OPTION_MS, AT(wait_ms), 1, CONCLAVE_TTL_MS_MAX,                        \
+     "the time for the change to be complete (default: 30s, and longer while a node catches up)"}, \
+    {0, "no-wait", NULL, OPTION_FLAG, AT(no_wait), 0, 0, "succeed as soon as the change is stored"}
+// clang-format on
+#define LEAD_EXITS   (1u << EXIT_UNSURE | 1u << EXIT_UNREACHABLE | 1u << EXIT_REFUSED)
+#define CHANGE_EXITS (LEAD_EXITS | 1u << EXIT_WAITED)
 
-static const struct option_spec wait_options[] = {WAIT_OPTION, {0}};
+static const struct option_spec wait_options[] = {WAIT_OPTIONS, {0}};
 static const struct option_spec add_options[] = {
     {0, "learner", NULL, OPTION_FLAG, AT(change.learner), 0, 0,
      "it gets all data, but does not vote until conclave member promote"},
-    WAIT_OPTION,
+    WAIT_OPTIONS,
     {0},
 };
 static const struct option_spec remove_options[] = {
     {0, "force", NULL, OPTION_FLAG, AT(change.force), 0, 0,
      "even if too few of the other voters work. The cluster then stops until they are back"},
-    WAIT_OPTION,
+    WAIT_OPTIONS,
     {0},
 };
 static const struct option_spec replace_options[] = {
     {0, "with", "ID@HOST:PORT", OPTION_TEXT, AT(with), 0, 0, "the new node"},
-    WAIT_OPTION,
+    WAIT_OPTIONS,
     {0},
 };
 
@@ -356,7 +425,7 @@ const struct subcommand subcommand_member_add = {
     .summary = "add a node, which votes when it has caught up",
     .options = add_options,
     .help = "In a secure cluster, 'conclave cluster extend' makes the node's files. Start the node "
-            "before or after this command, with an empty data directory. Its "
+            "first, with an empty data directory. Its "
             "[cluster] nodes lists the members and "
             "the node itself. The id must be higher than that of any removed node that has run. "
             "A cluster has at most 9 voters and 15 members.",
@@ -424,7 +493,7 @@ const struct subcommand subcommand_member_lead = {
         "It leads all groups, or the one of --group, until the next election. A node with a "
         "better rank takes over earlier only if it has restarted, or if members or ranks change.",
     .example = "  $ conclave member lead 1\n",
-    .exits = CHANGE_EXITS & ~(1u << EXIT_WAITED),
+    .exits = LEAD_EXITS,
     .run = run_lead,
 };
 
@@ -432,11 +501,12 @@ const struct subcommand subcommand_member_rank = {
     .name = "member rank",
     .words = "ID RANK",
     .summary = "say which nodes should lead",
+    .options = wait_options,
     .help =
         "RANK is 1 to 9, or none. In each group, leadership returns to the voter with the lowest "
         "number that has been healthy for some seconds. Nodes without a rank come last, and "
         "nodes with the same rank do not take the lead from each other.",
     .example = "  $ conclave member rank 1 1\n  $ conclave member rank 2 none\n",
-    .exits = CHANGE_EXITS & ~(1u << EXIT_WAITED),
+    .exits = CHANGE_EXITS,
     .run = run_rank,
 };

@@ -60,7 +60,7 @@ cluster_stop 3
 headline "the leader is removed while it runs"
 if [ "$2" = udp ]; then
     make_node 5
-    expect 0 conclave member add "5@$(endpoint 5)"
+    expect 0 conclave member add "5@$(endpoint 5)" --no-wait
     cluster_start 5
     expect 0 conclave member add "5@$(endpoint 5)" --wait 90s
 fi

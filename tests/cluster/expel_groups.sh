@@ -23,7 +23,7 @@ cut_in_first_group() { # NODE sport|dport
 
 remove_leader_of_second_group() { # NODE
     change_members conclave member lead "$1" --group 1
-    change_members conclave member remove "$1"
+    change_members conclave member remove "$1" --no-wait
     eventually "node $1 to leave the first group" has_left "$1" 0
     sleep 2 # its channels end after a second
     [ "$(leader_of_second_group)" = "$1" ] || die "node $1 has given up the second group too early to test anything"
@@ -35,7 +35,7 @@ remove_leader_of_second_group() { # NODE
 }
 
 add_to_both_groups() { # NODE, which never starts
-    change_members conclave member add "$1@127.0.0.1:$((19000 + 2 * $1))"
+    change_members conclave member add "$1@127.0.0.1:$((19000 + 2 * $1))" --no-wait
     eventually "the second group to have node $1" is_member "$1" 1
 }
 

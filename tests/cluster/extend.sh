@@ -21,7 +21,7 @@ answers 0 "use 'conclave cluster extend'" conclave cluster new --id 0xc0c1 --gro
 mv other/node-3 keys
 set_key 3 data_dir "$CLUSTER_DIR/data3"
 start_new
-answers 0 'waits for the node to start. If you have started it, .* have a wrong secret' conclave member add "$node"
+answers 0 'waits for the node to start. If you have started it, .* have a wrong secret' conclave member add "$node" --no-wait
 logs 3 'If they run already, this node may have a wrong secret'
 cluster_stop 3
 

@@ -36,7 +36,7 @@ done
 say "the directory of a learner needs a list of voters"
 learner=127.7.7.8:$(endpoint 2 | cut -d: -f2)
 sed "s/^id = 3/id = 4/; s|/data3|/data4|; s/^nodes.*/&, 4@$learner/" "$CLUSTER_DIR/node3.ini" > "$CLUSTER_DIR/node4.ini"
-expect 0 conclave member add 4@"$learner" --learner --wait 90s
+expect 0 conclave member add 4@"$learner" --learner --no-wait
 conclave put after 1 > /dev/null
 cluster_start 4
 has_key() { [ "$(CONCLAVE_ENDPOINTS=$learner status_field 4 keys)" = 1 ]; }

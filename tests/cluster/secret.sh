@@ -10,7 +10,7 @@ give_secrets() { cat "${@:1:$#-1}" > "keys/node-${*: -1}/cluster.secret"; } # FI
 
 headline "with only a secret, a removal warns"
 first=$(endpoint 1)
-expect 0 conclave member add "9@127.0.0.1:$((${first##*:} + 8))" --learner
+expect 0 conclave member add "9@127.0.0.1:$((${first##*:} + 8))" --learner --no-wait
 conclave member remove 9 --wait 90s > removed.out 2> removed.log
 grep -q 'still a key to the cluster.*docs/operating/rotating.md' removed.log || die "it says: $(cat removed.log)"
 

@@ -78,9 +78,11 @@ write_records() { # PREFIX
     conclave forget "$p/forgotten"
     since 3 || return 0
     member=$((member + 2))
-    conclave member add "$member@127.0.0.$member:7100" --learner
+    local learner=(--learner)
+    ! since 14 || learner+=(--no-wait) # these nodes never run
+    conclave member add "$member@127.0.0.$member:7100" "${learner[@]}"
     conclave member remove "$member" --wait 90s
-    conclave member add "$((member + 1))@127.0.0.$((member + 1)):7100" --learner
+    conclave member add "$((member + 1))@127.0.0.$((member + 1)):7100" "${learner[@]}"
     since 4 || return 0
     conclave lock "$p/noted" --detach --ttl 24h --note "a note of $p"
     since 5 || return 0
