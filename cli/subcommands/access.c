@@ -146,11 +146,27 @@ static int run_role_list(struct cli *cli, const struct words *words) {
 
 // ---------------------------------------------------------------- identities
 
-static bool parse_quotas(const char *text, uint64_t quotas[CONCLAVE_QUOTAS]) {
-    for (const char *at = text; at && *at; at += *at == ',') {
+struct identity_change {
+    const char *quota_text;
+    bool keeps_roles;
+    struct conclave_identity named; // what the command line says
+    uint32_t named_quotas;          // a bit for each one, also for "none"
+    uint64_t kept[CONCLAVE_QUOTAS]; // the other quotas, if the identity has them in any group
+};
+
+static bool parse_quotas(struct identity_change *change) {
+    uint64_t *quotas = change->named.quotas;
+    if (change->quota_text && !*change->quota_text)
+        return usage_refuse("--quota is empty. To remove all quotas, write --quota none.");
+    for (const char *at = change->quota_text; at && *at; at += *at == ',') {
         size_t length = strcspn(at, "=,"), whole = strcspn(at, ",");
         uint32_t quota = 0;
         char number[32] = "";
+        if (is_word(at, whole, "none")) {
+            change->named_quotas = UINT32_MAX;
+            at += whole;
+            continue;
+        }
         while (quota < CONCLAVE_QUOTAS && !is_word(at, length, conclave_quota_name(quota))) quota++;
         if (length < whole)
             (void)snprintf(number, sizeof number, "%.*s", (int)(whole - length - 1),
@@ -160,15 +176,70 @@ static bool parse_quotas(const char *text, uint64_t quotas[CONCLAVE_QUOTAS]) {
                 "'%.*s' is not a quota. Example: keys=1000. The quotas are sessions, "
                 "leases, claims, keys, bytes, watches and requests.",
                 (int)whole, at);
-        if (!parse_number(conclave_quota_name(quota), number, 1, 1ull << 53, &quotas[quota]))
+        if (!is_word(number, strlen(number), "none") &&
+            !parse_number(conclave_quota_name(quota), number, 1, 1ull << 53, &quotas[quota]))
             return false;
+        change->named_quotas |= 1u << quota;
         at += whole;
     }
     return true;
 }
 
-static enum conclave_status set_identity(conclave_t *handle, void *identity) {
-    return conclave_identity_set(handle, identity);
+// The cluster only lists identities, so this begins just before the name. A missing one is empty.
+static enum conclave_status read_identity(conclave_t *handle, const char *name,
+                                          struct conclave_identity *identity) {
+    size_t length = strlen(name);
+    *identity = (struct conclave_identity){0};
+    memset(identity->name, 0xff, CONCLAVE_IDENTITY_MAX);
+    memcpy(identity->name, name, length);
+    identity->name[length - 1]--;
+    enum conclave_status status = conclave_identity_next(handle, identity);
+    if (status != CONCLAVE_OK || strcmp(identity->name, name) != 0)
+        *identity = (struct conclave_identity){0};
+    return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
+}
+
+static enum conclave_status set_identity(conclave_t *handle, void *context) {
+    struct identity_change *change = context;
+    struct conclave_identity before, after = change->named;
+    enum conclave_status status = read_identity(handle, after.name, &before);
+    if (status != CONCLAVE_OK) return status;
+    for (uint32_t i = 0; i < CONCLAVE_QUOTAS; i++)
+        if (!(change->named_quotas >> i & 1) && before.quotas[i] != 0)
+            change->kept[i] = after.quotas[i] = before.quotas[i];
+    if (change->keeps_roles) {
+        after.count = before.count;
+        memcpy(after.roles, before.roles, sizeof after.roles);
+    }
+    return conclave_identity_set(handle, &after);
+}
+
+// With quotas but no roles, one user means to keep the roles, and another to take them away. Either
+// guess could do harm. Returns -1 to continue, or the exit status.
+static int check_roles_are_meant(struct cli *cli, const struct identity_change *change) {
+    struct conclave_identity before;
+    if (!change->quota_text || change->named.count > 0 || change->keeps_roles) return -1;
+    enum exit_status opened = cli_open(cli);
+    if (opened != EXIT_DONE) return (int)opened;
+    enum conclave_status status = read_identity(cli->handle, change->named.name, &before);
+    if (status != CONCLAVE_OK) return (int)cli_admin_failed(cli, "Setting the identity", status);
+    cli_close(cli);
+    if (before.count == 0) return -1;
+    return usage_error("Identity '%s' has roles, and the command names none, so nothing was "
+                       "changed. To keep them, add --keep-roles. To take them away, first run "
+                       "the command without --quota.",
+                       before.name);
+}
+
+static void tell_kept_quotas(const struct identity_change *change) {
+    char text[CONCLAVE_QUOTAS * 32] = "";
+    for (uint32_t i = 0; i < CONCLAVE_QUOTAS; i++)
+        if (change->kept[i] != 0)
+            (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s=%ju",
+                           *text ? "," : "", conclave_quota_name(i), (uintmax_t)change->kept[i]);
+    if (*text)
+        output_error("note", "Identity '%s' keeps the quotas %s. --quota none removes them.",
+                     change->named.name, text);
 }
 
 // A mistyped role would silently allow nothing.
@@ -189,23 +260,28 @@ static void warn_of_missing_roles(struct cli *cli, const struct conclave_identit
 }
 
 static int run_identity_set(struct cli *cli, struct args *args) {
-    struct conclave_identity identity = {0};
-    const char *quotas = NULL;
+    struct identity_change change = {0};
+    struct conclave_identity *identity = &change.named;
     struct words words;
-    int ends = cli_read(cli, args, &quotas, &words);
+    int ends = cli_read(cli, args, &change, &words);
     if (ends >= 0) return ends;
-    if (!access_take_name("an identity", words.word[0], identity.name, CONCLAVE_IDENTITY_MAX) ||
-        !parse_quotas(quotas, identity.quotas))
+    if (!access_take_name("an identity", words.word[0], identity->name, CONCLAVE_IDENTITY_MAX) ||
+        !parse_quotas(&change))
         return EXIT_USAGE;
     if (words.count - 1 > CONCLAVE_ROLES_MAX)
         return usage_error("An identity can have at most 16 roles: merge some of them.");
+    if (words.count > 1 && change.keeps_roles)
+        return usage_error("--keep-roles cannot be combined with a ROLE: name all roles, or none.");
     for (int i = 1; i < words.count; i++)
-        if (!access_take_name("a role", words.word[i], identity.roles[identity.count++],
+        if (!access_take_name("a role", words.word[i], identity->roles[identity->count++],
                               CONCLAVE_ROLE_MAX))
             return EXIT_USAGE;
-    ends = access_in_all_groups(cli, "Setting the identity", &identity, set_identity);
-    if (ends == EXIT_DONE) warn_of_missing_roles(cli, &identity);
-    return ends;
+    ends = check_roles_are_meant(cli, &change);
+    if (ends < 0) ends = access_in_all_groups(cli, "Setting the identity", &change, set_identity);
+    if (ends != EXIT_DONE) return ends;
+    tell_kept_quotas(&change);
+    warn_of_missing_roles(cli, identity);
+    return EXIT_DONE;
 }
 
 static void add_identity_row(struct records *records, const struct conclave_identity *identity) {
@@ -313,18 +389,20 @@ const struct subcommand subcommand_role_remove = {
 };
 
 static const struct option_spec set_options[] = {
-    {0, "quota", "NAME=N,...", OPTION_TEXT, 0, 0, 0,
+    {0, "quota", "NAME=N,...", OPTION_TEXT, offsetof(struct identity_change, quota_text), 0, 0,
      "limits in each group: sessions, leases, claims, keys, bytes; and at each node: watches, "
-     "requests (per second)"},
+     "requests (per second). NAME=none removes one quota, and none all that you don't name"},
+    {0, "keep-roles", NULL, OPTION_FLAG, offsetof(struct identity_change, keeps_roles), 0, 0,
+     "change only quotas"},
     {0},
 };
 const struct subcommand subcommand_identity_set = {
     .name = "identity set",
     .words = "NAME [ROLE...]",
-    .summary = "create or replace an identity: its roles and quotas",
+    .summary = "create or change an identity: its roles and quotas",
     .options = set_options,
-    .help = "NAME is the name in the client's credentials. Roles and quotas that you leave out are "
-            "taken away.",
+    .help = "NAME is the name in the client's credentials. The ROLEs replace its roles, so "
+            "NAME alone suspends the identity. Quotas that you don't name stay.",
     .example = "  $ conclave identity set billing team-a --quota keys=100000,requests=50000\n",
     .exits = ACCESS_EXITS,
     .run = run_identity_set,

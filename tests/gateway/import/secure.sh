@@ -64,7 +64,7 @@ team=(--credentials "$KEYS/reader.pem" "$url" --prefix shop/)
 imports 8 "${team[@]}" --mirror-prefix theirs/ && said read
 conclave identity set reader shop --quota keys=20 > /dev/null
 imports 8 "${team[@]}" && said quota
-conclave identity set reader shop > /dev/null
+conclave identity set reader shop --quota none > /dev/null
 imports 0 "${team[@]}"
 reports '.keys == 51 and .written == 32 and .users == null'
 said 'etcdctl compaction'

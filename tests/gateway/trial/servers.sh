@@ -103,7 +103,7 @@ lose_file() { rm -rf "mirror$1"; } # GATEWAY
 
 clock_jump() { touch "jump$1"; } # GATEWAY
 clock_return() { rm "jump$1"; }  # GATEWAY
-set_quota() { conclave identity set app app ${1:+--quota "$1"} > /dev/null; } # [QUOTA]
+set_quota() { conclave identity set app app --quota "none${1:+,$1}" > /dev/null; } # [QUOTA]
 
 cluster_is_full() { ends_with 8 '' conclave put "full/$RANDOM$RANDOM" x; }
 # The client goes on taking each key that becomes free.

@@ -82,6 +82,6 @@ move team 7 && said 'write zks://'
 move team 7 "${TLS[@]:0:2}" && said 'certificate'
 move theirs 8 "${team[@]}" && said 'read'
 move team 8 "${team[@]}" && said quota
-conclave identity set team team > /dev/null
+conclave identity set team team --quota none > /dev/null
 move team 0 "${team[@]}" && reports '.znodes == 53 and .written == 33'
 cluster_test_end

@@ -63,7 +63,7 @@ def skim_keys(connection):
 
 
 def set_quotas(case, hog, quotas):
-    case.admin("identity", "set", hog.name, hog.name, "--quota", quotas)
+    case.admin("identity", "set", hog.name, hog.name, "--quota", f"none,{quotas}")
 
 
 def use_up_limits(case, hog):

@@ -158,7 +158,7 @@ def released_entries_and_lock_delays_count_for_their_holder(case):
 @row(only=lambda kind: kind is Consul, quick=True)
 def a_release_needs_no_quota_of_the_gateway(case):
     case.admin("identity", "set", "conclave://gateway", "mirror", "--quota", "keys=1,bytes=1")
-    case.cleanups.append(lambda: case.admin("identity", "set", "conclave://gateway", "mirror"))
+    case.cleanups.append(lambda: case.admin("identity", "set", "conclave://gateway", "mirror", "--quota", "none"))
     frontend = case.frontend()
     session = frontend.grant(LockDelay="60s")
     for number in range(20):

@@ -98,7 +98,7 @@ def once(kind):
 
 
 def set_quota(case, user, quota=None):
-    case.admin("identity", "set", user.name, user.name, *(["--quota", quota] if quota else []))
+    case.admin("identity", "set", user.name, user.name, "--quota", f"none,{quota}" if quota else "none")
 
 
 def is_silent(connection):
@@ -462,7 +462,7 @@ def thousands_of_subscriptions_do_not_hold_up_another_one(case):
     hog, own = RedisConnection(case.frontend()), RedisConnection(case.frontend())
     eventually(lambda: is_served(first.call, "PUBSUB", "NUMPAT"), "the counts")
     case.admin("identity", "set", "conclave://gateway", "mirror", "--quota", "requests=100")
-    case.cleanups.append(lambda: case.admin("identity", "set", "conclave://gateway", "mirror"))
+    case.cleanups.append(lambda: case.admin("identity", "set", "conclave://gateway", "mirror", "--quota", "none"))
     hog.send(["SUBSCRIBE", *(f"{case.mine}{number}" for number in range(10000))])
     eventually(lambda: metric(case, "redis_subscriptions") == 10000, "the subscriptions")
     own("SUBSCRIBE", case.mine + "own")
