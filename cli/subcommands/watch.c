@@ -17,6 +17,18 @@
 // The system does not start a command with a much longer variable.
 #define VARIABLE_BYTES_MAX 65536u
 
+#define CONFIRM_MS 1000u // between the reads of an observer
+
+// A watch cannot tell a quiet election from a silent cluster, so `observe` also reads the leader.
+struct observation {
+    bool is_on;      // the first state was printed
+    bool is_unknown; // so says the last line
+    bool is_asking;
+    uint64_t ask_ms; // when to read again
+    uint64_t token;  // of the last state that was known. 0: nobody leads
+    struct value value;
+};
+
 struct watch_options {
     bool prefix, lock, election, decision, present;
     uint64_t from, count;
@@ -25,6 +37,7 @@ struct watch_options {
     char **command;
     struct loop loop;
     struct outcome reading; // observe: the present leader
+    struct observation observed;
     struct records waiting; // events for which the command must still run
     uint64_t seen;
     uint64_t unread; // events whose value was gone
@@ -150,11 +163,14 @@ static uint64_t tell_of_contact(struct watch_options *watch) {
     return UINT64_MAX;
 }
 
+static uint64_t confirm_leader(struct watch_options *watch);
+
 // Waits until a signal arrives, --count is reached, or the watch ends. Returns the exit status, or
 // -1 if the watch has ended.
 static int wait_for_events(struct watch_options *watch) {
     while (!watch->over) {
-        int came = loop_wait(&watch->loop, tell_of_contact(watch));
+        uint64_t confirm_ms = confirm_leader(watch), tell_ms = tell_of_contact(watch);
+        int came = loop_wait(&watch->loop, confirm_ms < tell_ms ? confirm_ms : tell_ms);
         if (!is_of_one_group(watch)) return EXIT_REFUSED;
         int passed_on = run_waiting(watch); // a signal that the command got too
         if (passed_on || (came && came != SIGCHLD)) return EXIT_DONE;
@@ -373,8 +389,13 @@ static const struct column leader_columns[] = {
 };
 
 // token 0: nobody leads.
-static void print_leader(const char *reason, uint64_t revision, uint64_t token, uint64_t lease,
-                         const void *value, uint32_t length) {
+static void print_leader(struct observation *observed, const char *reason, uint64_t revision,
+                         uint64_t token, uint64_t lease, const void *value, uint32_t length) {
+    observed->is_on = true;
+    observed->is_unknown = false;
+    observed->token = token;
+    observed->value.length = token ? length : 0;
+    if (observed->value.length) memcpy(observed->value.bytes, value, length);
     struct records records;
     struct cell *cells = records_begin_one(&records, leader_columns);
     cell_text(&cells[0], token ? "leader" : "vacant");
@@ -388,19 +409,71 @@ static void print_leader(const char *reason, uint64_t revision, uint64_t token, 
     cli_print_lines(&records);
 }
 
+static void print_present(struct observation *observed, const struct conclave_result *result) {
+    print_leader(observed, "present", result->index, result->token, result->lease, result->value,
+                 result->value_length);
+}
+
+static void print_unknown(struct observation *observed, enum conclave_status status) {
+    if (observed->is_unknown) return;
+    observed->is_unknown = true;
+    struct records records;
+    struct cell *cells = records_begin_one(&records, leader_columns);
+    cell_text(&cells[0], "unknown");
+    cell_text(&cells[1], conclave_status_name(status));
+    cli_print_lines(&records);
+}
+
+static bool is_last_known(const struct observation *observed,
+                          const struct conclave_result *result) {
+    if (result->token != observed->token) return false;
+    return result->token == 0 ||
+           (result->value_length == observed->value.length &&
+            (!result->value_length ||
+             memcmp(result->value, observed->value.bytes, result->value_length) == 0));
+}
+
+// If the state has changed meanwhile, the watch is about to report how.
+static void on_confirmation(void *context, const struct conclave_result *result) {
+    struct observation *observed = context;
+    observed->is_asking = false;
+    observed->ask_ms = loop_now_ms() + CONFIRM_MS;
+    if (result->status == CONCLAVE_CLOSED) return;
+    if (result->status != CONCLAVE_OK && result->status != CONCLAVE_NOT_FOUND)
+        print_unknown(observed, result->status);
+    else if (observed->is_unknown && is_last_known(observed, result))
+        print_present(observed, result);
+}
+
+// Returns when to call it again.
+static uint64_t confirm_leader(struct watch_options *watch) {
+    struct observation *observed = &watch->observed;
+    if (!observed->is_on || observed->is_asking) return UINT64_MAX;
+    if (loop_now_ms() < observed->ask_ms) return observed->ask_ms;
+    observed->is_asking = true;
+    enum conclave_status status =
+        conclave_leader_start(watch->cli->handle, watch->name.bytes, on_confirmation, observed);
+    if (status != CONCLAVE_OK)
+        on_confirmation(observed, &(struct conclave_result){.status = status});
+    return observed->is_asking ? UINT64_MAX : observed->ask_ms;
+}
+
 static void on_leader(void *context, const struct conclave_event *event) {
     struct watch_options *watch = context;
     bool leads = event->what == CONCLAVE_GRANTED || event->what == CONCLAVE_PROCLAIMED;
     watch->seen++;
-    print_leader(conclave_what_name(event->what), event->revision, leads ? event->token : 0,
-                 event->lease, event->value, event->value_length);
+    print_leader(&watch->observed, conclave_what_name(event->what), event->revision,
+                 leads ? event->token : 0, event->lease, event->value, event->value_length);
 }
 
 static void on_present(void *context, const struct conclave_result *result) {
-    outcome_told(&((struct watch_options *)context)->reading, result);
+    struct watch_options *watch = context;
+    outcome_told(&watch->reading, result);
+    watch->observed.ask_ms = loop_now_ms() + CONFIRM_MS;
     if (result->status == CONCLAVE_OK || result->status == CONCLAVE_NOT_FOUND)
-        print_leader("present", result->index, result->token, result->lease, result->value,
-                     result->value_length);
+        print_present(&watch->observed, result);
+    else if (result->status == CONCLAVE_TIMEOUT && watch->observed.is_on)
+        print_unknown(&watch->observed, result->status);
 }
 
 static int run_observe(struct cli *cli, struct args *args) {
@@ -418,13 +491,15 @@ static int run_observe(struct cli *cli, struct args *args) {
             ends = EXIT_DONE;
             break;
         }
-        if (status == CONCLAVE_TIMEOUT && !cli->timeout_ms) {
+        if (status == CONCLAVE_TIMEOUT && (!cli->timeout_ms || watch.observed.is_on)) {
             if (!told) cli_tell_waiting(cli);
             told = true;
             continue;
         }
-        if (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND)
-            return (int)cli_failed(cli, "Cannot read the leader", status);
+        if (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND) {
+            ends = (int)cli_failed(cli, "Cannot read the leader", status);
+            break;
+        }
         struct conclave_watch wanted = {
             .space = CONCLAVE_SPACE_ELECTION,
             .name = words.word[0],
@@ -451,7 +526,8 @@ const struct subcommand subcommand_observe = {
     .summary = "print the leader, and each change",
     .options = observe_options,
     .help = "The first line shows the current state. A new value of the same leader is a change "
-            "too. With -w json, each line is an object. The command runs until a signal.",
+            "too. With -w json, each line is an object. The command runs until a signal. If "
+            "the cluster is silent for --timeout, the state is unknown until it answers again.",
     .example = "  $ conclave observe db\n"
                "  leader reason=present ... token=1885657522765966 ... value=10.0.0.5\n"
                "  vacant reason=ended revision=1885657522766071\n"
