@@ -21,7 +21,7 @@ check_files() { # KEYS PIECES. Sets $backup
     say "state $((state >> 10)) KiB, backup $((backup >> 10)) KiB: the files take $taken MiB of at most $allowed"
     [ "$taken" -le "$allowed" ] || die "the files are larger than the manual says"
 }
-put_small() { seq 100001 160000 | sed 's|.*|put k/& 0123456789|' | conclave shell > /dev/null; }
+put_small() { seq 100001 160000 | sed 's|.*|put k/& 0123456789|' | conclave shell --fail-at-end > /dev/null; }
 
 put_small
 check_files 60000 60000

@@ -21,7 +21,7 @@ holder=$!
 eventually "the lock" grep -q '^[0-9]' "$CLUSTER_DIR/holder.log"
 for i in "${ALL_NODES[@]}"; do fill_disk "$i"; done
 
-seq 5000 | sed "s|.*|put value/& $(printf '%01000d' 0)|" | conclave shell > "$CLUSTER_DIR/puts" 2>&1 || true
+seq 5000 | sed "s|.*|put value/& $(printf '%01000d' 0)|" | conclave shell --fail-at-end > "$CLUSTER_DIR/puts" 2>&1 || true
 say "$(grep -c version= "$CLUSTER_DIR/puts") values were written, and then: $(grep -v -m1 version= "$CLUSTER_DIR/puts")"
 grep -v version= "$CLUSTER_DIR/puts" | grep -i disk > /dev/null || die "no refusal names the disk"
 names_all_disks() { [ "$(conclave status 2>&1 | grep -c 'The disk of node . is full')" = "$CLUSTER_NODES" ]; }

@@ -36,7 +36,7 @@ fill_up() {
 }
 survives_full_disk() {
     fill_up
-    seq 300 | sed 's/^/put key /' | conclave shell > /dev/null
+    seq 300 | sed 's/^/put key /' | conclave shell --fail-at-end > /dev/null
     rm "$data"/filler*
 }
 
@@ -77,7 +77,7 @@ xfs)
     rm "$data/filler4k"
     has_stopped() {
         dd if=/dev/zero of="$data/filler4k" bs=4k oflag=direct,append conv=notrunc status=none 2> /dev/null || true
-        seq 300 | sed 's/^/put key /' | timeout 2 "$BIN/client/conclave" shell > /dev/null 2>&1 || true
+        seq 300 | sed 's/^/put key /' | timeout 2 "$BIN/client/conclave" shell --fail-at-end > /dev/null 2>&1 || true
         grep -q ' error ' "$log"
     }
     eventually "the node to stop" has_stopped

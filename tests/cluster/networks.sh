@@ -69,7 +69,7 @@ say "packets of more than 1,072 bytes are lost"
 nft add rule ip path in meta length '>' 1072 drop
 cluster_kill 3
 works narrow
-for i in $(seq 200); do echo "put many/$i $long"; done | conclave shell > /dev/null
+for i in $(seq 200); do echo "put many/$i $long"; done | conclave shell --fail-at-end > /dev/null
 cluster_start 3
 states_equal
 [ "$(conclave get many/200)" = "$long" ] || die "a long value cannot be read"

@@ -85,7 +85,7 @@ other=$!
 for name in own other; do eventually "the lock in $name.log" grep -q '^[0-9]' "$CLUSTER_DIR/$name.log"; done
 seq -f 'put team-a/greedy%g x' 100000 > "$CLUSTER_DIR/flood"
 # shellcheck disable=SC2016 # without a redirection of its own, a background command reads /dev/null
-CONCLAVE_CREDENTIALS=$keys/greedy.pem start_in_net sh -c 'exec "$0" shell < "$1"' "$BIN/client/conclave" "$CLUSTER_DIR/flood" \
+CONCLAVE_CREDENTIALS=$keys/greedy.pem start_in_net sh -c 'exec "$0" shell --fail-at-end < "$1"' "$BIN/client/conclave" "$CLUSTER_DIR/flood" \
     > "$CLUSTER_DIR/flood.log" 2>&1
 flood=$!
 eventually "the quota of keys" grep -q quota "$CLUSTER_DIR/flood.log"

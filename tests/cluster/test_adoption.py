@@ -137,7 +137,7 @@ class Log(unittest.TestCase):
             value = "x" * 100_000
             for name in "abc":
                 cluster.conclave("put", name, value)
-            cluster.conclave("shell", input="put small 1\n" * 1100)
+            cluster.conclave("shell", "--fail-at-end", input="put small 1\n" * 1100)
             cluster.kill()
             cluster.configure(1, "[wal]\nsegment_size = 1MiB\n[raft]\nlog_size = 64KiB\nlog_entries = 1024")
             cluster.start()

@@ -17,7 +17,7 @@ UNHEALTHY = 15
 
 
 def write_much(cluster):
-    cluster.conclave("shell", input="".join(f"put key{number} value\n" for number in range(300)))
+    cluster.conclave("shell", "--fail-at-end", input="".join(f"put key{number} value\n" for number in range(300)))
 
 
 class Risks(unittest.TestCase):

@@ -61,7 +61,7 @@ class Acknowledged:
         """Writes these keys, and remembers those that were acknowledged."""
         values = {name: f"{self.highest}-{name}".ljust(size, ".") for name in names}
         lines = "".join(f"put {name} {value}\n" for name, value in values.items())
-        done = nodes.run("shell", input=lines)
+        done = nodes.run("shell", "--fail-at-end", input=lines)
         answers = re.findall(r"^(\S+) version=\d+ revision=(\d+)", done.stdout, re.M)
         for name, revision in answers:
             self.keys[name] = values[name]

@@ -15,7 +15,7 @@ range_of() { echo "\"key\": \"$(encoded "$1/")\", \"range_end\": \"$(encoded "${
 cluster_test_begin "$1" udp
 open_gateway_start 1
 long=$(printf 'long%.0s' {1..70})
-seq -f 'put short/%g x' 70000 | conclave shell > /dev/null
+seq -f 'put short/%g x' 70000 | conclave shell --fail-at-end > /dev/null
 fill "$long/" 25
 etcd 1 put short0 stays > /dev/null
 etcd 1 put "${long}0" stays > /dev/null

@@ -22,7 +22,7 @@ enter 2 election/observe chief 0 > "$CLUSTER_DIR/observed" &
 eventually "the waiters and the observer" metric_is 2 watchers 3
 kill -STOP "${GATEWAY_PID[2]}"
 post 1 lease/revoke '{"ID": 1}' > /dev/null
-seq -f "put other/%g $(printf '%0500d' 0)" 500 | conclave shell > /dev/null
+seq -f "put other/%g $(printf '%0500d' 0)" 500 | conclave shell --fail-at-end > /dev/null
 post 1 lease/revoke '{"ID": 2}' > /dev/null
 enter 1 lock/lock job 3 > /dev/null
 enter 1 election/campaign chief 3 > /dev/null
@@ -40,7 +40,7 @@ headline "a revision that was rounded to 14 digits loses no event, and decides n
 write() { post 1 kv/put "{\"key\": \"$(encoded "$1")\", \"value\": \"$(encoded "$2")\"}" | jq -r .header.revision; }
 revision=$(write other x)
 while [[ $revision != *[5-7]? ]]; do
-    seq -f 'put other %g' 19 | conclave shell > /dev/null
+    seq -f 'put other %g' 19 | conclave shell --fail-at-end > /dev/null
     revision=$(write other x)
 done
 rounded=$(printf %.13e $((revision + 1)))
