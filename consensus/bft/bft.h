@@ -134,7 +134,7 @@ struct bft_options {
     uint32_t limits;       // a hash of the node's table sizes, which it tells the others
     uint64_t start;        // a random number for this start: not 0, and unpredictable
     bool memory;           // there is no log on disk
-    bool never_founds;     // the node begins no cluster with an empty state
+    bool never_founds;     // it begins a cluster with an empty state only when it is ordered to
     enum bft_disk disk;
     uint64_t view;    // from the hard state
     const void *noop; // content of the first entry of each view; the pointer stays in use
@@ -162,6 +162,8 @@ void bft_start(struct bft *bft, uint64_t now_ns);
 void bft_step(struct bft *bft, uint64_t now_ns, const struct bft_event *events, uint32_t count,
               struct bft_effects *effects);
 uint64_t bft_wake_ns(const struct bft *bft); // without events, a step before this time does nothing
+// The next step, and no later one, may begin a cluster in spite of never_founds.
+void bft_order_founding(struct bft *bft);
 
 struct bft_batch { // valid until the next step
     struct bft_point point;

@@ -118,6 +118,7 @@ struct bft {
     uint64_t view;
     uint64_t first_view; // in which this node may vote. BFT_NEVER: not known yet
     bool recovering;
+    bool is_ordered; // to begin a cluster, in this step
     struct bft_certificate newest;
     struct bft_point commit, checkpoint;
     struct bft_point unchecked, approved; // the proposal that awaits the caller; the last approved

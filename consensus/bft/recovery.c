@@ -65,9 +65,15 @@ static void end_recovery(struct bft *bft, uint64_t first_view) {
     bft->steps_again = true;
 }
 
+void bft_order_founding(struct bft *bft) {
+    bft->is_ordered = true;
+    bft->wake_ns = 0;
+}
+
 void bft_recovery_step(struct bft *bft) { // lets the node vote again as soon as that is safe
+    bool may_begin = !bft->options.never_founds || bft->is_ordered || bft->commit.index != 0;
+    bft->is_ordered = false;
     if (!bft->recovering) return;
-    bool may_begin = !bft->options.never_founds || bft->commit.index != 0;
     bft_describe_self(bft);
     bft->first_view = min_u64(bft->first_view, find_first_view(bft));
     if (bft->writes.commit.view >= bft->first_view) {

@@ -783,7 +783,7 @@ enum wire_wait : uint16_t {
     WIRE_WAIT_SETTINGS =
         11,                 // Byzantine mode, an operator: other nodes have another size of the log
     WIRE_WAIT_RESTORE = 12, // the same: no quorum has its data
-    WIRE_WAIT_BOOTSTRAP = 13, // nodes with data, or an operator: it may not begin a new cluster
+    WIRE_WAIT_BOOTSTRAP = 13, // nodes with data, or an operator who sends WIRE_OP_INIT
     WIRE_WAITS_END
 };
 

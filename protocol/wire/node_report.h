@@ -62,8 +62,9 @@ enum wire_risk {                     // bits. Only the first group reports them
     WIRE_RISK_BAD_CONFIG = 32,       // the node's configuration file has got an error
     WIRE_RISK_COPY_ON_WRITE = 64,    // writes to its log need new space
     WIRE_RISK_FILE_LIMIT = 128,      // RLIMIT_FSIZE
+    WIRE_RISK_OPEN = 256,            // no security, and an address that other machines can reach
 };
-#define WIRE_RISK_LAST WIRE_RISK_FILE_LIMIT
+#define WIRE_RISK_LAST WIRE_RISK_OPEN
 
 struct wire_report {
     struct wire_status status;

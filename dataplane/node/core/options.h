@@ -139,7 +139,7 @@ struct node_options {
     // The operator says that nodes which do not answer have never had data. So the first start does
     // not wait for them.
     bool all_new;
-    bool never_founds; // [cluster] bootstrap = off: the node votes only in a cluster that has data
+    bool never_founds; // [cluster] bootstrap = off: only WIRE_OP_INIT lets it found a cluster
     // The node has a status port. It always traces requests, and collects the reports of all members.
     bool monitored;
     // The answer to WIRE_OP_SETTINGS, at most WIRE_VALUE_MAX bytes. Owned by the caller; may be NULL.

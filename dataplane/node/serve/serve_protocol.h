@@ -29,6 +29,8 @@ struct service_hooks {
     void (*route)(void *context, uint64_t endpoint, const struct wire_request *request);
     // Proposes a command of the leader itself, and returns its zeroed bytes. NULL: no room.
     void *(*own_command)(void *context, uint32_t length);
+    // Lifts never_founds for one decision, which the node takes in this round.
+    void (*order_founding)(void *context);
 
     uint8_t status_flags; // that the node's status always has
     void (*health)(const void *context, struct wire_health *health);

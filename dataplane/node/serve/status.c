@@ -126,6 +126,22 @@ static void answer_question(struct service *service, uint64_t endpoint,
     comms_send_reply(service->comms, endpoint, &reply, 0, value, bytes);
 }
 
+// An order that waited for a silent member could outlast that member's data, so none is kept.
+static void answer_init(struct service *service, uint64_t endpoint,
+                        const struct wire_request *request) {
+    struct wire_health health = {0};
+    service_health(service, &health);
+    if (health.wait != WIRE_WAIT_BOOTSTRAP ||
+        (health.on[0] != 0 && !service->core->options.all_new)) {
+        service_refuse(service, endpoint, request, WIRE_MISMATCH, CONSENSUS_COUNT_INITS_REFUSED);
+        return;
+    }
+    const struct machine_reply reply = {.sequence = request->sequence, .op = request->op};
+    service->hooks->order_founding(service->context);
+    audit_change(service->audit, endpoint, request);
+    comms_send_reply(service->comms, endpoint, &reply, 0, NULL, 0);
+}
+
 void service_answer_locally(struct service *service, uint64_t endpoint,
                             const struct wire_request *request) {
     if (request->op == WIRE_OP_ACKNOWLEDGE)
@@ -134,6 +150,8 @@ void service_answer_locally(struct service *service, uint64_t endpoint,
         subscribers_add(service, endpoint, request);
     else if (request->op == WIRE_OP_LOCAL_BACKUP)
         service_answer_backup(service, endpoint, request);
+    else if (request->op == WIRE_OP_INIT)
+        answer_init(service, endpoint, request);
     else
         answer_question(service, endpoint, request);
 }

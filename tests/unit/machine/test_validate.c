@@ -58,6 +58,7 @@ static const struct ask good[] = {
     {.op = WIRE_OP_SETTINGS, .sequence = 12},
     {.op = WIRE_OP_REPORT, .sequence = 12},
     {.op = WIRE_OP_WAITS, .sequence = 12},
+    {.op = WIRE_OP_INIT, .sequence = 12},
     {.op = WIRE_OP_SUBSCRIBE, .sequence = 12, .amount = 20},
     {.op = WIRE_OP_ACKNOWLEDGE, .sequence = 12, .value = "four", .value_length = 4},
     {.op = WIRE_OP_CARD, .sequence = 12, .amount = 20},

@@ -36,7 +36,8 @@ static struct {
     uint32_t log_entries;
     uint64_t scrub_ns;
     uint64_t date_offset_ns; // 0: the node has no date
-    uint32_t voters;         // nodes that vote. Together with this node, they are a majority
+    bool never_founds;
+    uint32_t voters; // nodes that vote. Together with this node, they are a majority
     bool hold, may_fail;
     bool silent, keep_hellos;
     uint32_t silent_one, old_one;
@@ -191,6 +192,10 @@ uint64_t one_date_ns(void) {
     return f.now_ns + f.date_offset_ns;
 }
 
+void one_forbid_founding(void) {
+    f.never_founds = true;
+}
+
 void one_set_date(uint64_t date_ns) {
     f.date_offset_ns = date_ns - f.now_ns;
 }
@@ -215,6 +220,7 @@ static bool try_boot(char error[256]) {
                                    .scrub_step_ns = f.scrub_ns,
                                    .seed = 1,
                                    .ticks = ticks,
+                                   .never_founds = f.never_founds,
                                    .date_ns = f.date_offset_ns != 0 ? one_date_ns : NULL,
                                    .clock = look_again,
                                    .port = &f.port,

@@ -27,6 +27,7 @@ void one_restart(void);            // after a power failure
 void one_restart_after(void (*meanwhile)(struct disk *disk));
 const char *one_restart_refused(void); // returns why. Then the node starts with an empty disk
 void one_replace_disk(void);           // with an empty one, while the node is down
+void one_forbid_founding(void);        // bootstrap = off, from the node's next start
 // How the other nodes answer hello exchanges from now on. NULL: they don't answer. `members` 0:
 // they have the same list of nodes as this one. `level` 0: they support the newest one. `keep`:
 // one_count() and one_newest() include the node's HELLO messages.

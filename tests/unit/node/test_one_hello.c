@@ -46,6 +46,31 @@ static void the_first_start_needs_all_nodes(void **state) {
     one_close();
 }
 
+static uint16_t order_founding(void) {
+    one_request(&(struct wire_request){.op = WIRE_OP_INIT, .sequence = 1}, NULL);
+    one_run(5);
+    return ((const struct wire_reply *)one_newest(ONE_CLIENT, WIRE_REPLY))->status;
+}
+
+static void empty_nodes_found_a_cluster_only_on_an_order(void **state) {
+    one_open(3);
+    one_forbid_founding();
+    one_is_silent(3);
+    restart_blank(&blank);
+    assert_int_equal(order_founding(), WIRE_MISMATCH); // node 3 may have data
+    one_is_silent(0);
+    one_wait(1500);
+    assert_false(votes());
+    assert_int_equal(health().wait, WIRE_WAIT_BOOTSTRAP);
+    assert_int_equal(order_founding(), WIRE_OK);
+    assert_true(votes());
+    restart_blank(&whole);
+    assert_int_equal(order_founding(), WIRE_MISMATCH);
+    assert_false(votes());
+    assert_int_equal(one_counter("node.inits_refused"), 1);
+    one_close();
+}
+
 // Node 2 answers with a blank disk, and gets its own disk back before node 3 answers.
 static void an_outdated_answer_allows_no_first_start(void **state) {
     one_open(3);
@@ -209,6 +234,7 @@ SUITE(one_hello) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_outdated_answer_allows_no_first_start),
         cmocka_unit_test(the_first_start_needs_all_nodes),
+        cmocka_unit_test(empty_nodes_found_a_cluster_only_on_an_order),
         cmocka_unit_test(an_empty_disk_is_no_first_start_where_anybody_has_data),
         cmocka_unit_test(lost_disks_make_no_first_start_either),
         cmocka_unit_test(other_lists_of_nodes_are_named),

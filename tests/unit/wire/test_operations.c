@@ -97,9 +97,9 @@ static void no_operation_is_added_to_the_first_release(void **state) {
     uint32_t original = 0;
     EACH_ROW(row) original += wire_operation(row->op)->feature == FEATURE_ORIGINAL;
     // A new operation needs a feature of its own, unless it must work while the level is held and is never in the
-    // log: report, waits, card, confirm_upgrade, feed, subscribe, acknowledge and local_backup.
+    // log: report, waits, card, confirm_upgrade, feed, subscribe, acknowledge, local_backup and init.
     // Only the log of the Byzantine mode has prove, from its first release on.
-    assert_int_equal(original, 40 + 9);
+    assert_int_equal(original, 40 + 10);
 }
 
 static void a_number_without_a_row_is_not_vital(void **state) {

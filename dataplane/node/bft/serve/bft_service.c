@@ -26,10 +26,16 @@ static bool is_lossy(const void *context, const struct wire_members *table, uint
     return false;
 }
 
+static void order_founding(void *context) {
+    struct bft_service *service = context;
+    bft_order_founding(service->io->bft);
+}
+
 static const struct service_hooks hooks = {
     .admit = bft_service_admit,
     .route = bft_service_route,
     .own_command = own_command,
+    .order_founding = order_founding,
     .status_flags = WIRE_STATUS_BFT,
     .health = bft_service_health,
     .release = release,

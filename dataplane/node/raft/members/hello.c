@@ -6,7 +6,8 @@
 //
 //   First start      A node with a blank disk votes after *all* nodes have answered, and none of
 //                    them has ever had an entry. A majority is not enough: a silent node may have
-//                    data.
+//                    data. That all are empty does not prove the cluster new, so the node also
+//                    needs an operator's order, or bootstrap = on.
 //   Seed nodes       An operator has restarted the cluster with the data of one node. Nodes with
 //                    blank disks vote for it, unless another node has data too.
 //   Moved disks      A node whose data directory is a copy votes after all nodes have answered, and
@@ -328,10 +329,16 @@ uint32_t hello_step(struct membership *membership) {
             exchange->due_ns = min_u64(exchange->due_ns, peer->hello.asked_ns + every_ns);
     }
     if (raft_recovering(membership->raft) && readmit_if_due(membership)) asked++;
+    exchange->is_ordered = false;
     return asked;
 }
 
 // ---------------------------------------------------------------- beginning
+
+void membership_order_founding(struct membership *membership) {
+    membership->hello_exchange.is_ordered = true;
+    membership->hello_exchange.due_ns = 0;
+}
 
 void membership_end_first_start(struct membership *membership) {
     membership->hello_exchange.first_start = false;

@@ -57,6 +57,8 @@ uint64_t membership_wake_ns(const struct membership *membership); // for members
 
 // ---- The first start, and feature levels
 
+// The next membership_step(), and no later one, may found a cluster in spite of never_founds.
+void membership_order_founding(struct membership *membership);
 struct wire_release membership_version(const struct membership *membership); // of this node
 // The level to which a leader may raise the cluster without a confirmation. 0: none.
 uint32_t membership_allowed_level(const struct membership *membership);

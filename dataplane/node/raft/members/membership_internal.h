@@ -49,7 +49,7 @@ struct readmission_facts { // what a node knows about itself and the other voter
     struct raft_log_end newest;
     bool table_known;  // another node has sent a newer table of members
     bool all_new;      // the operator says that silent nodes have never had data
-    bool never_founds; // bootstrap = off: it votes only in a cluster that has data
+    bool never_founds; // bootstrap = off, and no order: it votes only in a cluster that has data
     uint32_t count;
     struct hello_answer {
         uint16_t id;
@@ -113,6 +113,7 @@ struct hello_exchange {
     uint64_t disk_id;    // of this node's disk
     enum wire_disk disk; // what the node found at its start, or learned since
     bool first_start; // the cluster has begun since this node started, and has no feature level yet
+    bool is_ordered;  // to found a cluster, in this step
     // The table from the node with the newest log, among those that have sent one. Version 0: none.
     struct wire_members_message other;
 };

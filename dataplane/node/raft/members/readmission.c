@@ -41,7 +41,8 @@ static void collect_answers(const struct membership *membership, struct readmiss
                                         .newest = hello_own_newest(membership),
                                         .table_known = hello_newer_table(membership) != NULL,
                                         .all_new = membership->core->options.all_new,
-                                        .never_founds = membership->core->options.never_founds};
+                                        .never_founds = membership->core->options.never_founds &&
+                                                        !membership->hello_exchange.is_ordered};
     EACH_PEER(membership->comms, peer) {
         if (!must_answer(membership, peer)) continue;
         facts->answers[facts->count++] =

@@ -41,10 +41,16 @@ static bool is_lossy(const void *context, const struct wire_members *table, uint
 
 // ---------------------------------------------------------------- opening
 
+static void order_founding(void *context) {
+    struct raft_service *service = context;
+    membership_order_founding(service->membership);
+}
+
 static const struct service_hooks hooks = {
     .admit = raft_service_admit,
     .route = raft_service_route,
     .own_command = raft_service_own_command,
+    .order_founding = order_founding,
     .status_flags = 0,
     .health = health,
     .release = release,
