@@ -28,6 +28,7 @@
 
 #include "base.h"
 #include "command_pack.h"
+#include "commit.h"
 #include "conclave_ops.h"
 #include "feature_levels.h"
 #include "node_report.h"
@@ -277,15 +278,17 @@ void machine_warm(const struct machine *machine, const struct wire_request *cons
 // For a new cluster that an operator starts with a backup, or with one node's state. The new
 // cluster has no table of members. Each lease gets a new id and a whole TTL, so it runs out and its
 // client cannot renew it.
-#define MACHINE_CLOSED_MS_MAX (WIRE_TTL_MS_MAX + WIRE_DELAY_MS_MAX)
+#define MACHINE_CLOSED_MS_MAX    (WIRE_LONG_TTL_MS_MAX + WIRE_DELAY_MS_MAX)
+#define MACHINE_CLOSED_MS_MAX_14 (WIRE_TTL_MS_MAX + WIRE_DELAY_MS_MAX) // below FEATURE_OPEN_LOCKS
 struct machine_rebuild {
     uint64_t cluster_uid; // the new cluster UID
     // Tokens and revisions skip this many numbers, and so continue above all that the lost entries
     // have given out.
     uint64_t skip;
     // Nothing is granted for this time, because clients may hold locks that the state does not have.
-    // Unless it is 0, the cluster gets the level of FEATURE_CLOSED_LOCKS.
-    uint32_t closed_ms;
+    // Unless it is 0, the cluster gets the level of FEATURE_CLOSED_LOCKS, or if necessary that
+    // of FEATURE_OPEN_LOCKS.
+    uint64_t closed_ms;
     // Revokes the credentials of all names at this time. Unless it is 0, the cluster gets the level of
     // FEATURE_FINAL_REVOCATION.
     uint64_t revoked_s;

@@ -97,6 +97,8 @@ static bool has_risk(const struct risks *risks, const struct groups *groups, enu
                            ? "has shared the blocks of the log with a copy or a snapshot"
                            : "uses copy-on-write for the log");
         return weakness == DISK_SHARES_BLOCKS || weakness == DISK_COPIES_ON_WRITE;
+    case WIRE_RISK_OPEN:
+        return false;
     case WIRE_RISK_FILE_LIMIT:
         return (risks->found & risk) != 0;
     }

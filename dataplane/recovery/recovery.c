@@ -14,7 +14,6 @@
 #include "recovery_state.h"
 
 static_assert(RECOVERY_NODES_MAX == RAFT_NODES_MAX, "the limits are the same");
-static_assert(RECOVERY_CLOSED_MS_MAX == MACHINE_CLOSED_MS_MAX, "the limits are the same");
 static_assert(RECOVERY_GROUPS_MAX == WIRE_GROUPS_MAX, "the limits are the same");
 
 // ---------------------------------------------------------------- the first number

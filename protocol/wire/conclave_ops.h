@@ -211,6 +211,10 @@ enum wire_status_code : uint16_t {
     ENGINE_SYSTEM = 67,
 };
 
+// The `detail` of WIRE_BUSY if caches have a key that the command would change (WIRE_OP_CACHE). The
+// command was in the log, but its session has not stored this answer: a retry is executed.
+#define WIRE_BUSY_CACHED 1u
+
 // The numbers of a reply. Each operation gives them names of its own, see operations.def.
 #define WIRE_REPLY_NUMBERS                                                                         \
     union {                                                                                        \
@@ -231,7 +235,7 @@ enum wire_status_code : uint16_t {
     union {                                                                                        \
         uint64_t amount;                                                                           \
         uint64_t ttl_ms;          /* LEASE_GRANT, LEASE_KEEPALIVE */                               \
-        uint64_t remaining_ms;    /* LEASE_TTL */                                                  \
+        uint64_t remaining_ms;    /* LEASE_TTL, OPEN_LOCKS */                                      \
         uint64_t version;         /* PUT, DELETE */                                                \
         uint64_t sum;             /* ADD, RAISE */                                                 \
         uint64_t succeeded;       /* TXN: 1 if the `then` branch was executed, else 0 */           \
@@ -665,8 +669,8 @@ enum wire_quota {
 enum wire_access {    // the `mode` of ACCESS_CHANGE. The first two also are that of ACCESS_LIST
     WIRE_ACCESS_ROLE, // value: struct wire_rule[]
     WIRE_ACCESS_IDENTITY, // value: uint64_t quotas[WIRE_QUOTAS], 0: none; then a wire_rule for each role
-    WIRE_ACCESS_REMOVE_ROLE,
-    WIRE_ACCESS_REMOVE_IDENTITY,
+    WIRE_ACCESS_REMOVE_ROLE,     // from FEATURE_ROLE_REMOVAL on, also from all identities
+    WIRE_ACCESS_REMOVE_IDENTITY, // the state has no date, so clients send WIRE_ACCESS_REVOKE first
     // The name's credentials that are dated before `before_s`, or have this `fingerprint`, or that nodes
     // accept at the time `now_s`. A request has one of the three.
     WIRE_ACCESS_REVOKE,

@@ -72,6 +72,10 @@ enum feature {
     FEATURE_LOG_SIZES = 14,     // followers tell their leader how much their logs can hold
     FEATURE_BACKUP_DATE = 14,   // WIRE_OP_BACKUP_SAVED
     FEATURE_RANKS = 14,         // WIRE_CHANGE_RANK
+
+    FEATURE_CACHES = 15,       // WIRE_OP_CACHE
+    FEATURE_OPEN_LOCKS = 15,   // WIRE_OP_OPEN_LOCKS, and locks can be closed for the longest TTL
+    FEATURE_ROLE_REMOVAL = 15, // the members of a removed role lose its name
 };
 
 #define FEATURE_LEVEL_OLDEST_SERVED 14u // that of release 0.8.0

@@ -29,6 +29,19 @@ static_assert(NUMBER_CLOCK_END_S > 3408220800ull, "the clock runs until the year
 // An operator knows a recent token, but seldom the last one. So a cluster begins this far above it.
 #define NUMBER_ABOVE_MARGIN (1ull << 40)
 
+// Release 0.8.0 began restored clusters this far ahead of its clock, and its gateways recognize a
+// restore by half of this leap. So this clock is that far ahead, and no cluster begins ahead of it.
+#define NUMBER_LEAP (1ull << 31)
+
+// Below this, numbers do not come from a date: small_numbers, or the first releases.
+#define NUMBER_SMALL_MAX 1000000000000000ull
+
+// Where a cluster begins that must stay above `token` (0: none). The clock is above every token that
+// it has passed, and all later ones of that cluster. It is 0 with small numbers.
+static inline uint64_t number_above(uint64_t token, uint64_t clock) {
+    return token > clock ? token + NUMBER_ABOVE_MARGIN : clock;
+}
+
 // False: the date is wrong, or the clock has stopped.
 static inline bool number_clock_covers(uint64_t date_s) {
     return date_s >= NUMBER_EPOCH_S && date_s < NUMBER_CLOCK_END_S;
@@ -39,9 +52,12 @@ static inline uint64_t number_clock(uint64_t date_ns) {
     uint64_t seconds = date_ns / SECOND_NS, rest_ns = date_ns % SECOND_NS;
     if (seconds >= NUMBER_CLOCK_END_S) return NUMBER_CLOCK_MAX;
     if (seconds < NUMBER_EPOCH_S)
-        return seconds * NUMBERS_BEFORE_EPOCH + rest_ns * NUMBERS_BEFORE_EPOCH / SECOND_NS;
-    return NUMBER_EPOCH_S * NUMBERS_BEFORE_EPOCH + (seconds - NUMBER_EPOCH_S) * NUMBERS_PER_SECOND +
-           rest_ns * NUMBERS_PER_SECOND / SECOND_NS;
+        return NUMBER_LEAP + seconds * NUMBERS_BEFORE_EPOCH +
+               rest_ns * NUMBERS_BEFORE_EPOCH / SECOND_NS;
+    uint64_t since_epoch =
+        (seconds - NUMBER_EPOCH_S) * NUMBERS_PER_SECOND + rest_ns * NUMBERS_PER_SECOND / SECOND_NS;
+    return min_u64(NUMBER_LEAP + NUMBER_EPOCH_S * NUMBERS_BEFORE_EPOCH + since_epoch,
+                   NUMBER_CLOCK_MAX);
 }
 
 // For how many whole seconds the clock will still be behind this number.

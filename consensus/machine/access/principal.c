@@ -150,6 +150,27 @@ static void principal_edit(struct machine *m, uint32_t slot, const struct wire_r
     derive_owner(m, slot);
 }
 
+// Otherwise its members would get the rules of the next role with this name.
+static void take_role_from_members(struct machine *m, const void *role, uint32_t length) {
+    struct pool *pool = &m->pools[TABLE_PRINCIPAL];
+    for (uint32_t slot = 1; slot <= pool->high; slot++) {
+        const struct principal *one = principal_at(m, slot);
+        if (!pool_is_live(pool, slot) || one->kind != WIRE_ACCESS_IDENTITY) continue;
+        for (uint32_t at = WIRE_QUOTA_BYTES_ALL; at < one->value_length;) {
+            const struct wire_rule *name = (const void *)(one->value + at);
+            uint32_t bytes = (uint32_t)sizeof *name + name->length;
+            if (name->length != length || memcmp(name + 1, role, length) != 0) {
+                at += bytes;
+                continue;
+            }
+            struct principal *member = pool_edit(pool, slot);
+            member->value_length = (uint16_t)(member->value_length - bytes);
+            memmove(member->value + at, member->value + at + bytes, member->value_length - at);
+            memset(member->value + member->value_length, 0, bytes);
+        }
+    }
+}
+
 void principal_renew_stamp(struct machine *m, const char *name, uint32_t length) {
     uint32_t slot = principal_find(m, false, name, length);
     m->revocations_seen++;
@@ -174,6 +195,8 @@ void principal_change(struct machine *m, const struct wire_request *request,
         reply->detail = WIRE_TABLE_PRINCIPAL;
     } else if (role && removes) {
         principal_destroy(m, slot);
+        if (machine_has(m, FEATURE_ROLE_REMOVAL))
+            take_role_from_members(m, wire_request_name(request), request->name_length);
     } else {
         principal_edit(m, slot, request);
     }

@@ -6,6 +6,7 @@
 // Each pass over the actions loads into the cache what the next one needs, as warm.c does for a burst.
 #include "machine/access/access.h"
 #include "machine/apply/apply.h"
+#include "machine/locks/locks.h"
 
 struct tree_span step_span(const struct machine *m, const struct wire_step *range) {
     return key_span(m, &m->names, step_name(range), range->name_length, step_value(range),
@@ -243,6 +244,29 @@ bool actions_plan(struct machine *m, const struct commit *commit, struct machine
     if (m->cluster.room_kib != 0) reply->detail = growth_check_branch(m, &room, 0);
     if (reply->detail != 0) reply->status = WIRE_FULL;
     return reply->detail == 0;
+}
+
+// The keys that a range leaves out are changed by other actions, so they count as well.
+static bool range_waits(struct machine *m, const struct wire_step *range, uint64_t writer) {
+    struct tree_span span = step_span(m, range);
+    struct tree_walk walk;
+    bool waits = false;
+    if (span.keys > 0) tree_walk(&walk, &m->names, span.before);
+    for (uint32_t i = 0; i < span.keys; i++) waits |= key_recall(m, writer, tree_next(&walk), 0);
+    return waits;
+}
+
+bool actions_wait_for_caches(struct machine *m, const struct commit *commit,
+                             struct machine_reply *reply) {
+    for (uint32_t i = commit->first; i < commit->end; i++) {
+        const struct commit_step *action = &m->commit->steps[i];
+        if (changes_its_name(action->step) && !deletes_nothing(&action->change))
+            (void)key_recall_change(m, &action->change, reply);
+        else if (wire_step_is_range(action->step) &&
+                 range_waits(m, action->step, cache_writer_of(reply)))
+            cache_postpone(reply);
+    }
+    return reply->status == WIRE_BUSY;
 }
 
 // ---------------------------------------------------------------- execution

@@ -66,6 +66,9 @@ bool step_claim_upload(struct machine *m, struct commit_step *one, struct machin
 bool actions_prepare(struct machine *m, struct commit *commit,
                      struct machine_reply *reply); // of both branches
 bool actions_plan(struct machine *m, const struct commit *commit, struct machine_reply *reply);
+// After the plan. Like key_recall_change(), for all keys that the branch would change.
+bool actions_wait_for_caches(struct machine *m, const struct commit *commit,
+                             struct machine_reply *reply);
 uint32_t actions_execute(struct machine *m, struct commit *commit); // returns the keys that changed
 // The planned change that comes before this action of the branch and has its name. NULL: none.
 const struct key_change *actions_change_before(const struct machine *m, const struct commit *commit,

@@ -190,16 +190,18 @@ void commit_run(struct machine *m, const struct wire_request *request,
         (!commit.has_uploads || claim_operands(m, &commit, reply)) &&
         actions_prepare(m, &commit, reply) && choose_branch(m, &commit, reply) &&
         plan(m, &commit, reply) &&
-        (!commit.has_uploads || leaves_reserve_intact(m, &commit, reply))) {
+        (!commit.has_uploads || leaves_reserve_intact(m, &commit, reply)) &&
+        (m->caches == 0 || !actions_wait_for_caches(m, &commit, reply))) {
         commit.pins = request->mode == WIRE_COMMIT_PINNED && !only_gets(m, &commit);
         reply->total = actions_execute(m, &commit);
         reply->revision = m->newest.key;
         if (commit.has_uploads) end_unused_uploads(m, &commit);
         if (commit.has_results) outcome_reply(m, &commit, reply);
     }
-    // The client sends what is missing, and then the commit again.
-    bool incomplete = reply->status == WIRE_NOT_FOUND && reply->detail == WIRE_DETAIL_UPLOAD;
+    // The client sends the commit again: after a pause, or after what is missing.
+    bool comes_again = reply->status == WIRE_BUSY ||
+                       (reply->status == WIRE_NOT_FOUND && reply->detail == WIRE_DETAIL_UPLOAD);
     uint32_t budget = UPLOAD_FREED_AT_ONCE;
-    for (uint32_t i = 0; i < commit.upload_count && !incomplete; i++)
+    for (uint32_t i = 0; i < commit.upload_count && !comes_again; i++)
         upload_free(m, commit.uploads[i], &budget);
 }

@@ -54,6 +54,7 @@ static uint64_t lock_digest(const struct machine *m, uint32_t slot) {
     label_copy(m, &lock->label, name);
     uint64_t digest = hash_bytes(TABLE_LOCK + lock->created, name, lock->label.length);
     digest += (uint64_t)lock->has_listeners << 24 | (uint64_t)lock->limit << 8 | lock->policy;
+    digest += (uint64_t)lock->has_caches << 25;
     for (uint32_t at = lock->first_holder; at != 0; at = claim_at(m, at)->next)
         digest = claim_digest(m, digest, at);
     for (uint32_t at = lock->first_waiter; at != 0; at = claim_at(m, at)->next)
@@ -90,6 +91,7 @@ uint64_t machine_digest(const struct machine *m) {
     if (machine_has(m, FEATURE_COMMITS)) digest = hash_bytes(digest, &m->newest, sizeof m->newest);
     digest += m->closed_until_ns + m->former_nodes + m->outages.paused_ms + m->outages.resumed_ns;
     digest += m->packed + m->log_size + m->last_backup_s;
+    if (m->writers.used != 0) digest = hash_bytes(digest, &m->writers, sizeof m->writers);
     if (m->members.version > 0) digest = hash_bytes(digest, &m->members, sizeof m->members);
     for (uint32_t t = 0; t < TABLES; t++) {
         const struct pool *pool = &m->pools[t];

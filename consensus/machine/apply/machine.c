@@ -87,6 +87,7 @@ static void tick(struct machine *m, const struct wire_request *request,
     level_store_acknowledged(m, request, reply);
     m->log_size = request->count;
     decision_update_quotas(m);
+    cache_forget_gone_writers(m);
 }
 
 static void note_backup(struct machine *m, const struct wire_request *request,

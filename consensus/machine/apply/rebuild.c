@@ -39,6 +39,7 @@ void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *re
     uint32_t level = rebuild->closed_ms != 0 ? FEATURE_CLOSED_LOCKS : FEATURE_CLUSTER_UID;
     assert(rebuild->skip > m->pools[TABLE_LEASE].used &&
            rebuild->closed_ms <= MACHINE_CLOSED_MS_MAX);
+    if (rebuild->closed_ms > MACHINE_CLOSED_MS_MAX_14) level_reach(m, FEATURE_OPEN_LOCKS);
     level_reach(m, rebuild->revoked_s != 0 ? FEATURE_FINAL_REVOCATION : level);
     if (rebuild->revoked_s != 0) revocation_cover_all_names(m, rebuild->revoked_s);
     if (m->in.labelled || machine_is_uniform(m)) m->head.time_ns += MACHINE_GRACE_NS;

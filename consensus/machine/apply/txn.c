@@ -107,6 +107,15 @@ static void read_actions(struct txn_plan *plan, const uint8_t *at, uint32_t coun
     }
 }
 
+static bool waits_for_caches(struct machine *m, const struct txn_plan *plan,
+                             struct machine_reply *reply) {
+    bool waits = false;
+    for (const struct txn_step *step = plan->steps; step < plan->steps + plan->count; step++)
+        if (step->change.op != WIRE_OP_GET && step->status == WIRE_OK)
+            waits |= key_recall_change(m, &step->change, reply);
+    return waits;
+}
+
 // ---------------------------------------------------------------- execution
 
 static void execute_get(const struct machine *m, struct key_change *change, uint8_t *value) {
@@ -157,7 +166,7 @@ void txn_run(struct machine *m, const struct wire_request *request, struct machi
         (reply->detail = growth_check_branch(m, &room, plan.bytes)) != 0)
         reply->status = WIRE_FULL;
     reply->blocking = plan.done;
-    if (reply->status != WIRE_OK) return;
+    if (reply->status != WIRE_OK || (m->caches != 0 && waits_for_caches(m, &plan, reply))) return;
 
     reply->revision = m->number;
     reply->succeeded = holds;

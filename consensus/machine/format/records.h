@@ -73,6 +73,7 @@ enum claim_flag { // from FEATURE_KEPT_LOCKS on. A claim without a lease has non
     CLAIM_ACQUIRE_FLAGS = CLAIM_LISTENS | CLAIM_KEEPS,
     CLAIM_RECALLED = 4, // a holder that listens: another client has wanted the lock
     CLAIM_CONVERTS = 8, // the first waiter: it will replace its lease's shared grant
+    CLAIM_CACHES = 16,  // from FEATURE_CACHES on, a holder that listens: see locks/cache.c
 };
 
 // A client's hold on a lock, or its wait in the queue. Each claim is in two lists: the holders
@@ -127,9 +128,11 @@ struct lock {
     uint32_t holders;
     uint32_t first_waiter, last_waiter; // the queue, a list of claims
     uint32_t waiters;
-    uint16_t limit;          // total permits of a semaphore; else 0
-    enum wire_policy policy; // of an election
-    uint8_t has_listeners;   // 0: all holders that listen are recalled
+    uint16_t limit;            // total permits of a semaphore; else 0
+    enum wire_policy policy;   // of an election
+    uint8_t has_listeners : 1; // 0: all holders that listen are recalled
+    uint8_t has_caches : 1;    // 0: no holder has CLAIM_CACHES
+    uint8_t reserved : 6;
     struct label label;
 };
 static_assert(sizeof(struct lock) == 80, "no padding");
@@ -267,6 +270,18 @@ struct machine_outages {
     uint64_t paused_ms;
     uint64_t resumed_ns; // the end of the last outage
 };
+
+// The commands and expiries that wait for caches, from FEATURE_CACHES on. See locks/cache.c.
+#define WAITING_WRITERS 32u
+struct machine_writers {
+    uint64_t used; // a bit for each place
+    struct waiting_writer {
+        uint64_t writer;   // cache_writer(). 0: the place is free
+        uint64_t names;    // a Bloom filter of the keys whose caches it has met
+        uint64_t asked_ns; // when it has last caused notices
+    } waiting[WAITING_WRITERS];
+};
+static_assert(sizeof(struct machine_writers) == 8 + 24 * WAITING_WRITERS, "no padding");
 
 enum machine_table { // snapshots contain the tables in this order
     TABLE_PIECE,

@@ -15,6 +15,7 @@
 //   revoked   SNAPSHOT_REVOKED and the number of records in the table of revocations; if that is not 0
 //   former    SNAPSHOT_FORMER and machine_former_nodes(); if that is not 0
 //   newest    SNAPSHOT_NEWEST, then struct machine_newest; always from FEATURE_COMMITS on, else never
+//   writers   SNAPSHOT_WRITERS and its length, then struct machine_writers; if any wait
 //   label     SNAPSHOT_LABEL, then MACHINE_LABEL_BYTES; only from a uniform machine
 //   block     encoded format: SNAPSHOT_BLOCK and its length, then struct snapshot_block and records
 //   object    older formats: table and slot, then the object
@@ -39,6 +40,7 @@
 #define SNAPSHOT_FORMER   0x4d524f46u
 #define SNAPSHOT_NEWEST   0x5357454eu
 #define SNAPSHOT_LABEL    0x4c42414cu
+#define SNAPSHOT_WRITERS  0x53525457u
 #define SNAPSHOT_FORMAT_0 5u // at level 0
 #define SNAPSHOT_FORMAT_1 6u // from level 1 on
 #define SNAPSHOT_ENCODED  7u // from FEATURE_SNAPSHOT_PARTS on

@@ -3,9 +3,22 @@
 // Unlike a lease, a key exists until EXPIRE_KEYS deletes it, so that all copies of the keys agree. That entry
 // looks at the deadline again, and so a delayed proposal can't delete a key that has been written since.
 #include "machine/keys/keys.h"
+#include "machine/locks/locks.h"
 
 // The work of one entry: a key counts 1, and an upload 1 for each part.
 #define EXPIRED_AT_ONCE UPLOAD_FREED_AT_ONCE
+
+static void expire_key(struct machine *m, uint32_t slot, struct machine_reply *reply) {
+    const struct key *key = key_at(m, slot);
+    uint64_t writer = cache_writer(key->created, key->label.hash);
+    if (m->caches != 0 && key_recall(m, writer, slot, 0)) {
+        wheel_put(&m->key_wheel, slot, key_expiry_again_ns(m, key_deadline(key)));
+        cache_postpone(reply);
+        return;
+    }
+    if (m->writers.used != 0) cache_end_wait(m, writer);
+    key_destroy(m, slot, WIRE_WHAT_ENDED);
+}
 
 void key_expire(struct machine *m, const struct wire_request *request,
                 struct machine_reply *reply) {
@@ -22,7 +35,7 @@ void key_expire(struct machine *m, const struct wire_request *request,
         if (upload)
             upload_free(m, slot, &budget);
         else
-            key_destroy(m, slot, WIRE_WHAT_ENDED);
+            expire_key(m, slot, reply);
     }
 }
 

@@ -5,10 +5,11 @@
 // was created. A client can require a certain version, so that it does not overwrite a change that
 // it has not seen.
 //
-// Every change takes three steps, whether it is a command or part of a transaction:
-//   key_check_change()  is the change allowed?
-//   key_reserve()       is there room for it?
-//   key_change()        makes the change, and cannot fail
+// Every change takes four steps, whether it is a command or part of a transaction:
+//   key_check_change()   is the change allowed?
+//   key_reserve()        is there room for it?
+//   key_recall_change()  have all caches given the key up?
+//   key_change()         makes the change, and cannot fail
 //
 // The entry that ends a lease also deletes the keys that are bound to the lease. Until that entry
 // is applied, clients can read the keys, even after the lease's deadline. If that matters to a
@@ -304,7 +305,7 @@ static void key_execute(struct machine *m, struct key_change *change, struct mac
         if (reply->detail == 0) reply->detail = key_reserve(m, change, &room);
         if (reply->detail != 0)
             reply->status = WIRE_FULL;
-        else
+        else if (m->caches == 0 || !key_recall_change(m, change, reply))
             key_change(m, change);
     }
     if (reply->status != WIRE_OK && reply->status != WIRE_CONFLICT) return;

@@ -5,8 +5,9 @@
 //
 // This module changes the table of keys, its indexes and its wheel, the trees of names, the list of
 // decisions, the retired values, and the counts of decisions and uploads, which have their own room
-// in the pools. In a lease it changes only the list of keys. It uses access/, and knows nothing of
-// locks or sessions. Transactions and commits are in apply/, because they also compare locks.
+// in the pools. In a lease it changes only the list of keys. It uses access/, asks locks/ to
+// recall caches, and knows nothing of sessions. Transactions and commits are in apply/, because
+// they also compare locks.
 #ifndef CONCLAVE_MACHINE_KEYS_H
 #define CONCLAVE_MACHINE_KEYS_H
 
@@ -60,6 +61,16 @@ void key_destroy(struct machine *m, uint32_t slot, enum wire_what why); // not f
 void key_delete_all_of_lease(struct machine *m, uint32_t lease);
 void key_index(struct machine *m, uint32_t slot);
 void key_sort(struct machine *m, uint32_t slot); // adds the key to the tree of names
+
+// cached.c. Each of the first three recalls caches, and is true if their keys must not change now.
+// `writer` and `spared_lease` are those of cache_recall().
+bool key_recall_change(struct machine *m, const struct key_change *change,
+                       struct machine_reply *reply); // then it also sets the reply
+bool key_recall(struct machine *m, uint64_t writer, uint32_t slot, uint32_t spared_lease);
+bool key_recall_all_of_lease(struct machine *m, uint64_t writer, uint32_t lease); // for its end
+// When to propose an expiry again that has had to wait. Every node moves its timer, so that a
+// Byzantine backup does not take the expiry for omitted.
+uint64_t key_expiry_again_ns(const struct machine *m, uint64_t deadline_ns);
 
 // form.c. A key's *form* says whether its value is large, and whether it has a deadline.
 struct wire_large key_large(const struct machine *m, const struct key *key); // names its upload

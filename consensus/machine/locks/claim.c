@@ -59,6 +59,17 @@ static void schedule_reopening(struct machine *m, uint32_t slot) {
         wheel_put(&m->wait_wheel, slot, m->closed_until_ns);
 }
 
+// The locks open just after this entry, so that all present waiters count as having come before.
+void lock_open_all(struct machine *m, const struct wire_request *request,
+                   struct machine_reply *reply) {
+    const struct pool *pool = &m->pools[TABLE_CLAIM];
+    if (m->closed_until_ns <= m->head.time_ns + 1) return;
+    reply->remaining_ms = (m->closed_until_ns - m->head.time_ns + MS_NS - 1) / MS_NS;
+    m->closed_until_ns = m->head.time_ns + 1;
+    for (uint32_t slot = 1; slot <= pool->high; slot++)
+        if (pool_is_live(pool, slot)) schedule_reopening(m, slot);
+}
+
 void claim_index(struct machine *m, uint32_t slot) {
     const struct claim *claim = claim_at(m, slot);
     index_add(&m->claims, index_hash_id(&m->claims, claim->id), slot);

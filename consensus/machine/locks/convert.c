@@ -8,9 +8,8 @@
 // down that has not arrived yet, and that request must not find its token any more.
 #include "machine/locks/locks.h"
 
-// The holder that the request means. 0: the reply says why there is none.
-static uint32_t find_converted(struct machine *m, const struct wire_request *request,
-                               struct machine_reply *reply) {
+uint32_t lock_find_grant(struct machine *m, const struct wire_request *request,
+                         struct machine_reply *reply) {
     uint32_t lease;
     reply->status = access_use_lease(m, request->lease, &lease);
     if (reply->status != WIRE_OK) return 0;
@@ -25,14 +24,14 @@ static uint32_t find_converted(struct machine *m, const struct wire_request *req
 
 void lock_convert_down(struct machine *m, const struct wire_request *request,
                        struct machine_reply *reply) {
-    uint32_t holder = find_converted(m, request, reply);
+    uint32_t holder = lock_find_grant(m, request, reply);
     if (holder == 0) return;
     const struct claim *claim = claim_at(m, holder);
     reply->token = claim->token;
     if (claim->mode == WIRE_MODE_SHARED) return;
     claim_make_shared(m, holder);
     claim_set_flags(m, holder,
-                    claim->flags & CLAIM_ACQUIRE_FLAGS); // the waiters may be content now
+                    claim->flags & ~(uint32_t)CLAIM_RECALLED); // the waiters may be content now
     lock_settle(m, claim->lock);
 }
 
@@ -61,7 +60,7 @@ static void wait_for_others(struct machine *m, const struct claim_request *reque
 
 void lock_convert_up(struct machine *m, const struct wire_request *request,
                      struct machine_reply *reply) {
-    uint32_t holder = find_converted(m, request, reply);
+    uint32_t holder = lock_find_grant(m, request, reply);
     if (holder == 0) return;
     uint32_t slot = claim_at(m, holder)->lock;
     const struct lock *lock = lock_at(m, slot);

@@ -11,6 +11,7 @@
 // Can this claim be in the lock's list of holders (`holds`) or in its queue?
 static bool claim_fits_lock(const struct lock *lock, const struct claim *claim, bool holds) {
     if ((claim->token != 0) != holds) return false;
+    if (claim->flags & CLAIM_CACHES && !lock->has_caches) return false;
     if (lock->limit != 0) return claim->mode == WIRE_MODE_PERMIT;
     if (claim->mode == WIRE_MODE_SHARED) return lock->label.space == WIRE_SPACE_LOCK;
     return claim->mode == WIRE_MODE_EXCLUSIVE && (!holds || lock->holders == 1);
@@ -108,7 +109,7 @@ const char *claim_check_together(const struct machine *m, uint32_t slot) {
 
 struct totals {
     uint64_t of_locks, of_leases, with_lease; // claims
-    uint32_t keepers, recalled;
+    uint32_t keepers, recalled, caches;
 };
 
 // Should lock_settle() have granted the lock to this waiter?
@@ -172,6 +173,7 @@ static const char *check_claim(const struct machine *m, uint32_t slot, struct to
     totals->with_lease += claim->lease != 0;
     totals->keepers += (claim->flags & CLAIM_KEEPS) != 0;
     totals->recalled += (claim->flags & CLAIM_RECALLED) != 0;
+    totals->caches += (claim->flags & CLAIM_CACHES) != 0;
     if (claim_is_indexed(m, claim) != (claim_find(m, claim->id, claim->name_index) == slot))
         return "the index of claims is wrong";
     if (claim->until_ns != UINT64_MAX && m->wait_wheel.links[slot].when_ns == 0)
@@ -202,6 +204,7 @@ const char *machine_check_locks(const struct machine *m) {
     }
     if (totals.of_locks != m->pools[TABLE_CLAIM].used || totals.of_leases != totals.with_lease)
         return "a claim is missing from the list of its lock or lease";
-    bool counted = totals.keepers == m->keepers && totals.recalled == m->recalled;
+    bool counted = totals.keepers == m->keepers && totals.recalled == m->recalled &&
+                   totals.caches == m->caches;
     return counted ? NULL : "the kept locks are miscounted";
 }

@@ -1,9 +1,9 @@
 // Locks, semaphores and elections, and the claims of their holders and waiters.
 //
-// This module changes the tables of locks and claims, their indexes, the wheel of waits and the
-// list of locks that await lock_settle(). In a lease it changes only the list of claims and the
-// counts `taken` and `released`. It uses access/, and knows nothing of keys or of the table of
-// sessions.
+// This module changes the tables of locks and claims, their indexes, the wheel of waits, the list
+// of locks that await lock_settle(), m->writers and m->closed_until_ns. In a lease it changes only
+// the list of claims and the counts `taken` and `released`. It uses access/, and knows nothing of
+// the tables of keys and sessions.
 #ifndef CONCLAVE_MACHINE_LOCKS_H
 #define CONCLAVE_MACHINE_LOCKS_H
 
@@ -97,7 +97,31 @@ static inline void lock_recall(struct machine *m, uint32_t slot, uint32_t spared
     if (lock_at(m, slot)->has_listeners) lock_recall_listeners(m, slot, spared_lease);
 }
 
+// cache.c. A *writer* is a command, or the expiry of a lease or key. The result is at least 2.
+static inline uint64_t cache_writer(uint64_t id, uint64_t sequence) {
+    return (id * 0x9e3779b97f4a7c15ull + sequence) * 0xbf58476d1ce4e5b9ull | 2;
+}
+static inline uint64_t cache_writer_of(const struct machine_reply *reply) { // of a session
+    return cache_writer(reply->session, reply->sequence);
+}
+command_fn cache_mark;
+// Call this before the key with this name changes, unless m->caches is 0. True: it must not change
+// now. Its caches have been recalled, except those under `spared_lease`, which is a slot or 0.
+bool cache_recall(struct machine *m, uint64_t writer, const void *name, uint32_t length,
+                  uint32_t spared_lease);
+static inline void cache_postpone(struct machine_reply *reply) {
+    reply->status = WIRE_BUSY;
+    reply->detail = WIRE_BUSY_CACHED;
+    reply->token = reply->amount = 0;
+}
+void cache_end_wait(struct machine *m, uint64_t writer); // it will not try again
+void cache_forget_gone_writers(struct machine *m);
+bool cache_writers_are_valid(const struct machine_writers *writers, uint64_t time_ns);
+
 // convert.c
+// The holder of a lock with the request's name, lease and token. 0: the reply says why there is none.
+uint32_t lock_find_grant(struct machine *m, const struct wire_request *request,
+                         struct machine_reply *reply);
 command_fn lock_convert_up;
 command_fn lock_convert_down;
 static inline bool lock_is_converting(const struct machine *m, const struct lock *lock) {
@@ -206,6 +230,7 @@ void claim_reply(const struct machine *m, uint32_t slot, struct machine_reply *r
 void claim_notify(const struct machine *m, uint32_t slot,
                   enum wire_status_code status); // sends a notice
 void claim_index(struct machine *m, uint32_t slot);
+command_fn lock_open_all;
 
 // invariants.c: what is wrong with this object, or NULL. Its references may be any numbers.
 const char *lock_check_claims(const struct machine *m, uint32_t slot);

@@ -9,6 +9,7 @@
 
 void claim_count_flags(struct machine *m, const struct claim *claim, int32_t sign) {
     if (claim->flags & CLAIM_KEEPS) m->keepers += (uint32_t)sign;
+    if (claim->flags & CLAIM_CACHES) m->caches += (uint32_t)sign;
     if (!(claim->flags & CLAIM_RECALLED)) return;
     m->recalled += (uint32_t)sign;
     m->recall_sums[claim->lease] += (uint32_t)sign * wire_recall_mark(claim->token);

@@ -10,6 +10,9 @@
 // that it has seen. So a delayed proposal can't end a lease that has been renewed since.
 //
 // A pausable lease lasts until that entry, and outages delay it: see outage.c.
+//
+// A lease ends with all its locks and keys in one entry. So all of them wait for the caches of its
+// keys (locks/cache.c). An expired lease is dead meanwhile, and its own caches delay nobody.
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 #include "machine/locks/locks.h"
@@ -118,8 +121,24 @@ void lease_revoke(struct machine *m, const struct wire_request *request,
     uint32_t slot;
     reply->status = access_use_lease(m, request->lease, &slot);
     if (reply->status != WIRE_OK) return;
+    if (key_recall_all_of_lease(m, cache_writer_of(reply), slot)) {
+        cache_postpone(reply);
+        return;
+    }
     if (lease_at(m, slot)->owner != m->owner) m->foreign = request->lease; // even if it has none
     lease_end(m, slot, WIRE_NO_LEASE, request->session);
+}
+
+static void end_dead_lease(struct machine *m, uint32_t slot, struct machine_reply *reply) {
+    const struct lease *lease = lease_at(m, slot);
+    uint64_t writer = cache_writer(lease->id, 0);
+    if (key_recall_all_of_lease(m, writer, slot)) {
+        wheel_put(&m->lease_wheel, slot, key_expiry_again_ns(m, lease->deadline_ns));
+        cache_postpone(reply);
+        return;
+    }
+    if (m->writers.used != 0) cache_end_wait(m, writer);
+    lease_end(m, slot, WIRE_LEASE_EXPIRED, 0);
 }
 
 // All these leases are dead before the first one ends. Otherwise a pausable lease could get a lock
@@ -141,8 +160,7 @@ void lease_expire(struct machine *m, const struct wire_request *request,
         dead[count++] = slot;
     }
     for (uint32_t i = 0; i < count; i++) // the list may name a lease twice
-        if (pool_is_live(&m->pools[TABLE_LEASE], dead[i]))
-            lease_end(m, dead[i], WIRE_LEASE_EXPIRED, 0);
+        if (pool_is_live(&m->pools[TABLE_LEASE], dead[i])) end_dead_lease(m, dead[i], reply);
 }
 
 uint32_t machine_due_leases(struct machine *m, uint64_t time_ns, struct wire_expiry *out,

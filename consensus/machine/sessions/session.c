@@ -310,6 +310,14 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
     free_cached_value(m, cached); // before the command is executed, which may need the pieces
     execute(m, request, reply);
     if (sequence > session->highest) session->highest = sequence;
+    if (m->writers.used != 0) {
+        if (reply->status == WIRE_BUSY) { // it waits for caches, and its retry is a new command
+            *cached = (struct cached_reply){0};
+            *executed = 0;
+            return;
+        }
+        cache_end_wait(m, cache_writer_of(reply));
+    }
     *cached = (struct cached_reply){
         .sequence = sequence,
         .token = reply->token,

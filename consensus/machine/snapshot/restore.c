@@ -1,6 +1,7 @@
 // Reads a snapshot. Each object gets the slot that it had before, so references between objects stay
 // valid. A later part overwrites or frees the slots of earlier ones. So this file checks only the
 // syntax and the hash of the stream, and restore_check.c checks the objects when all are there.
+#include "machine/locks/locks.h"
 #include "machine/snapshot/snapshot.h"
 #include "members.h"
 
@@ -29,6 +30,7 @@ static bool restore_header(struct machine *m, const struct snapshot_stream_heade
     in->ended = in->placed = false;
     in->revocations = 0;
     m->newest = (struct machine_newest){0};
+    m->writers = (struct machine_writers){0};
     in->too_new = header->format > SNAPSHOT_ENCODED;
     m->number = m->restored_number = header->head.applied;
     if (m->journal != NULL) journal_clear(m->journal, (struct journal_place){0});
@@ -86,14 +88,22 @@ static bool restore_members(struct machine *m, const struct wire_members *member
 }
 
 static bool restore_closed_until(struct machine *m, uint64_t until_ns) {
+    uint64_t most_ms =
+        machine_has(m, FEATURE_OPEN_LOCKS) ? MACHINE_CLOSED_MS_MAX : MACHINE_CLOSED_MS_MAX_14;
     m->closed_until_ns = until_ns;
     return machine_has(m, FEATURE_CLOSED_LOCKS) && until_ns != 0 &&
-           until_ns <= lease_deadline(m->in.header.head.time_ns, MACHINE_CLOSED_MS_MAX) + 1;
+           until_ns <= lease_deadline(m->in.header.head.time_ns, most_ms) + 1;
 }
 
 static bool restore_newest(struct machine *m, const struct machine_newest *newest) {
     m->newest = *newest;
     return machine_has(m, FEATURE_COMMITS) && machine_changes(m).touched <= m->number;
+}
+
+static bool restore_writers(struct machine *m, const struct machine_writers *writers) {
+    m->writers = *writers;
+    return machine_has(m, FEATURE_CACHES) &&
+           cache_writers_are_valid(writers, m->in.header.head.time_ns);
 }
 
 static bool restore_object(struct machine *m, const struct snapshot_mark *mark) {
@@ -131,6 +141,7 @@ static uint32_t unit_bytes(const struct machine *m, const struct snapshot_mark *
     bool allowed = unit_has_fixed_length(mark);
     if (mark->what < TABLES_FIRST) allowed = !encoded && !unit_is_padding(mark);
     if (mark->what == SNAPSHOT_BLOCK) allowed = encoded && bytes <= SNAPSHOT_UNIT_MAX;
+    if (mark->what == SNAPSHOT_WRITERS) allowed = mark->slot == sizeof(struct machine_writers);
     if (mark->what == SNAPSHOT_EVENT)
         allowed = mark->slot > sizeof(struct wire_happened) && mark->slot <= JOURNAL_EVENT_MAX;
     return allowed ? (uint32_t)bytes : 0;
@@ -160,6 +171,8 @@ static bool restore_unit(struct machine *m, const struct snapshot_mark *mark, ui
         return machine_has(m, FEATURE_FINAL_REVOCATION) && mark->slot <= UINT16_MAX;
     case SNAPSHOT_NEWEST:
         return restore_newest(m, (const struct machine_newest *)(mark + 1));
+    case SNAPSHOT_WRITERS:
+        return restore_writers(m, (const struct machine_writers *)(mark + 1));
     case SNAPSHOT_BLOCK:
         return block_read(m, (const struct snapshot_block *)(mark + 1), mark->slot);
     case SNAPSHOT_PLACE:

@@ -23,6 +23,7 @@ static bool ends_by(uint64_t until_ns, uint64_t time_ns, uint64_t most_ms) {
 static bool flags_are_valid(const struct machine *m, const struct claim *c) {
     uint32_t allowed = c->flags & CLAIM_LISTENS ? CLAIM_ACQUIRE_FLAGS : 0;
     if (allowed != 0 && c->token != 0) allowed |= CLAIM_RECALLED;
+    if (allowed & CLAIM_RECALLED && machine_has(m, FEATURE_CACHES)) allowed |= CLAIM_CACHES;
     if (c->token == 0 && c->prev == 0 && c->mode == WIRE_MODE_EXCLUSIVE) allowed |= CLAIM_CONVERTS;
     return machine_has(m, FEATURE_KEPT_LOCKS) && c->lease != 0 && c->together == 0 &&
            (c->flags & ~allowed) == 0;
@@ -90,6 +91,7 @@ static bool admit_lock(struct machine *m, uint32_t slot) {
     const struct lock *lock = lock_at(m, slot);
     bool valid = lock->created <= m->number &&
                  lock->has_listeners <= machine_has(m, FEATURE_KEPT_LOCKS) &&
+                 lock->has_caches <= machine_has(m, FEATURE_CACHES) && lock->reserved == 0 &&
                  restore_check_label(m, &lock->label);
     if (valid) lock_index(m, slot);
     return valid;

@@ -32,6 +32,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     out->cluster.seen[SPARE_LAST_BACKUP].reserved = m->last_backup_s;
     out->members = m->members;
     out->newest = m->newest;
+    out->writers = m->writers;
     out->closed_until_ns = m->closed_until_ns;
     out->former_nodes = m->former_nodes;
     out->revocations = m->pools[TABLE_REVOCATION].used;
@@ -141,6 +142,35 @@ static bool write_events(struct machine *m, uint8_t *buffer, uint32_t capacity, 
     return false;
 }
 
+static uint32_t write_opening(struct machine *m, uint8_t *at) { // all units before the objects
+    struct snapshot_out *out = &m->out;
+    uint32_t written = write_unit(out, at, SNAPSHOT_HEAD, 0, &out->header, sizeof out->header);
+    if (out->cluster.level >= FEATURE_CLUSTER_UID)
+        written +=
+            write_unit(out, at + written, SNAPSHOT_CLUSTER, 0, &out->cluster, sizeof out->cluster);
+    if (out->header.format == SNAPSHOT_ENCODED)
+        written += write_unit(out, at + written, SNAPSHOT_LINK, 0, &out->link, sizeof out->link);
+    if (out->members.version > 0)
+        written +=
+            write_unit(out, at + written, SNAPSHOT_MEMBERS, 0, &out->members, sizeof out->members);
+    if (out->closed_until_ns != 0)
+        written += write_unit(out, at + written, SNAPSHOT_CLOSED, 0, &out->closed_until_ns,
+                              sizeof out->closed_until_ns);
+    if (out->revocations != 0)
+        written += write_unit(out, at + written, SNAPSHOT_REVOKED, out->revocations, NULL, 0);
+    if (out->former_nodes != 0)
+        written += write_unit(out, at + written, SNAPSHOT_FORMER, out->former_nodes, NULL, 0);
+    if (out->cluster.level >= FEATURE_COMMITS)
+        written +=
+            write_unit(out, at + written, SNAPSHOT_NEWEST, 0, &out->newest, sizeof out->newest);
+    if (out->writers.used != 0)
+        written += write_unit(out, at + written, SNAPSHOT_WRITERS, sizeof out->writers,
+                              &out->writers, sizeof out->writers);
+    if (machine_is_uniform(m))
+        written += write_unit(out, at + written, SNAPSHOT_LABEL, 0, m->label, sizeof m->label);
+    return written;
+}
+
 uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacity) {
     struct snapshot_out *out = &m->out;
     assert(out->active && capacity >= 4096);
@@ -148,28 +178,7 @@ uint32_t machine_snapshot_read(struct machine *m, void *buffer, uint32_t capacit
     uint32_t written = 0, budget = capacity / BYTES_PER_SLOT;
     if (out->ended) return 0;
     if (!out->begun) {
-        written = write_unit(out, at, SNAPSHOT_HEAD, 0, &out->header, sizeof out->header);
-        if (out->cluster.level >= FEATURE_CLUSTER_UID)
-            written += write_unit(out, at + written, SNAPSHOT_CLUSTER, 0, &out->cluster,
-                                  sizeof out->cluster);
-        if (out->header.format == SNAPSHOT_ENCODED)
-            written +=
-                write_unit(out, at + written, SNAPSHOT_LINK, 0, &out->link, sizeof out->link);
-        if (out->members.version > 0)
-            written += write_unit(out, at + written, SNAPSHOT_MEMBERS, 0, &out->members,
-                                  sizeof out->members);
-        if (out->closed_until_ns != 0)
-            written += write_unit(out, at + written, SNAPSHOT_CLOSED, 0, &out->closed_until_ns,
-                                  sizeof out->closed_until_ns);
-        if (out->revocations != 0)
-            written += write_unit(out, at + written, SNAPSHOT_REVOKED, out->revocations, NULL, 0);
-        if (out->former_nodes != 0)
-            written += write_unit(out, at + written, SNAPSHOT_FORMER, out->former_nodes, NULL, 0);
-        if (out->cluster.level >= FEATURE_COMMITS)
-            written +=
-                write_unit(out, at + written, SNAPSHOT_NEWEST, 0, &out->newest, sizeof out->newest);
-        if (machine_is_uniform(m))
-            written += write_unit(out, at + written, SNAPSHOT_LABEL, 0, m->label, sizeof m->label);
+        written = write_opening(m, at);
         out->begun = true;
     }
     while (out->table < TABLES && write_table(m, at, capacity, &written, &budget)) out->table++;

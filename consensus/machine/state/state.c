@@ -26,7 +26,8 @@ void machine_clear(struct machine *m) {
                sizeof *m->owners);
     for (uint32_t slot = 1; slot <= m->pools[TABLE_LEASE].high; slot++)
         if (m->recall_sums[slot] != 0) m->recall_sums[slot] = 0; // most of its pages stay unused
-    m->keepers = m->recalled = 0;
+    m->keepers = m->recalled = m->caches = 0;
+    m->writers = (struct machine_writers){0};
     index_clear(&m->sessions);
     index_clear(&m->nonces);
     for (uint32_t t = 0; t < TABLES; t++) pool_clear(&m->pools[t]);

@@ -11,7 +11,7 @@
 //   state/      this module
 //   access/     roles, identities, revocations, permissions and quotas
 //   locks/      locks, semaphores and elections
-//   keys/       keys, decisions and uploads; does not use locks/
+//   keys/       keys, decisions and uploads; uses locks/ only to recall caches
 //   sessions/   sessions and leases
 //   snapshot/   writes and restores snapshots
 //   apply/      executes entries and reads, and what spans modules; does not use snapshot/
@@ -71,6 +71,7 @@ struct snapshot_out { // the snapshot that is being written
     struct machine_cluster cluster;
     struct wire_members members;
     struct machine_newest newest;
+    struct machine_writers writers;
     uint64_t closed_until_ns;
     uint32_t revocations;
     uint16_t former_nodes;
@@ -204,6 +205,7 @@ struct machine {
     uint32_t *unsettled_next;   // by slot of the lock; UINT32_MAX: the last one
     uint32_t unsettled;         // the first one; 0 between entries
     uint32_t keepers, recalled; // claims with CLAIM_KEEPS, and with CLAIM_RECALLED
+    uint32_t caches;            // claims with CLAIM_CACHES
     uint32_t *recall_sums;      // by slot of the lease: a checksum of its recalled grants
     struct index sessions, nonces, leases, locks, claims, keys, principals, revocations, uploads;
     uint32_t revocations_seen; // changes with each revocation, and when the state is replaced
@@ -232,6 +234,7 @@ struct machine {
     uint64_t entry_hash;                        // of its bytes; 0 at level 0. In a pack: a mark
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
     struct running_pack pack;
+    struct machine_writers writers;     // replicated
     struct snapshot_link stored;        // of the last stored part, with its own index as `previous`
     bool unstored;                      // another part has begun since then
     struct wire_members members;        // version 0: there are none

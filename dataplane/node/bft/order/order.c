@@ -51,7 +51,9 @@ uint64_t order_applied(struct order *order, const struct wire_request *request,
     if (slot->state == SLOT_WAITING && slot->delay_ns == 0 &&
         entry_type_of(request) == RAFT_ENTRY_COMMAND)
         bft_io_measure_request(order->io, slot->arrived_ns);
-    slot_set_state(order, slot, SLOT_APPLIED);
+    // A command that waits for caches must get into the log again when its client repeats it.
+    bool comes_again = reply->status == WIRE_BUSY && reply->detail == WIRE_BUSY_CACHED;
+    slot_set_state(order, slot, comes_again ? SLOT_SET_ASIDE : SLOT_APPLIED);
     slot->number = machine_number(order->machine);
     slot->answer.reply = *reply;
     uint8_t *value = slot_annex(&order->slots, slot)->value;

@@ -193,6 +193,7 @@ static void answer_read(struct bft_service *service, const struct wire_request *
 
 static void answer_command(struct bft_service *service, uint64_t index,
                            const struct wire_request *request, struct machine_reply *reply) {
+    core_count(service->core, CONSENSUS_COUNT_CACHE_WAITS, reply->status == WIRE_BUSY);
     service_excuse_old_stamp(service->shared, request, reply);
     uint64_t endpoint =
         wire_op_is_internal(request->op) ? 0 : order_applied(service->order, request, reply);

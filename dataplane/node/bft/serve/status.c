@@ -34,16 +34,15 @@ void bft_service_health(const void *context, struct wire_health *health) {
     const struct core *core = service->core;
     const struct bft *bft = core->replica.bft;
     uint64_t closed_ns = machine_closed_until(service->machine);
+    uint64_t closed_ms = (closed_ns - min_u64(closed_ns, bft_time(bft, core->now_ns))) / MS_NS;
     uint32_t on = 0, lost = 0;
-    *health = (struct wire_health){
-        .cluster_uid = machine_cluster_uid(service->machine),
-        .level = machine_level(service->machine),
-        .state = !bft_recovering(bft) ? WIRE_DISK_WHOLE
-                 : bft_last(bft) == 0 ? WIRE_DISK_BLANK
-                                      : WIRE_DISK_LOST,
-        .wait = find_wait(service),
-        .closed_ms =
-            (uint32_t)((closed_ns - min_u64(closed_ns, bft_time(bft, core->now_ns))) / MS_NS)};
+    *health = (struct wire_health){.cluster_uid = machine_cluster_uid(service->machine),
+                                   .level = machine_level(service->machine),
+                                   .state = !bft_recovering(bft) ? WIRE_DISK_WHOLE
+                                            : bft_last(bft) == 0 ? WIRE_DISK_BLANK
+                                                                 : WIRE_DISK_LOST,
+                                   .wait = find_wait(service),
+                                   .closed_ms = (uint32_t)min_u64(closed_ms, UINT32_MAX)};
     for (uint32_t voter = 0; voter < core->replica.voters.count; voter++) {
         const struct wire_bft_state *peer = bft_peer(bft, voter, core->now_ns);
         uint16_t id = core->replica.voters.list[voter].id;

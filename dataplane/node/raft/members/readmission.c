@@ -98,7 +98,8 @@ static uint32_t closed_ms(const struct membership *membership) {
     if (!raft_leader_ready(membership->raft)) return 0;
     uint64_t until_ns = machine_closed_until(membership->machine),
              time_ns = raft_time(membership->raft, membership->core->now_ns);
-    return until_ns > time_ns ? (uint32_t)((until_ns - time_ns + MS_NS - 1) / MS_NS) : 0;
+    if (until_ns <= time_ns) return 0;
+    return (uint32_t)min_u64((until_ns - time_ns + MS_NS - 1) / MS_NS, UINT32_MAX);
 }
 
 void membership_health(const struct membership *membership, struct wire_health *health) {

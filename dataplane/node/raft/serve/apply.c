@@ -58,6 +58,7 @@ static void audit_command(struct raft_service *service, uint64_t endpoint,
 static inline void tell_result(struct raft_service *service, uint64_t index, uint64_t endpoint,
                                const struct wire_request *request, struct machine_reply *reply) {
     if (reply->duplicate) core_count(service->core, CONSENSUS_COUNT_DUPLICATES, 1);
+    if (reply->status == WIRE_BUSY) core_count(service->core, CONSENSUS_COUNT_CACHE_WAITS, 1);
     if (audit_may_concern(reply)) audit_command(service, endpoint, request, reply);
     if (endpoint == 0) return;
     service_send_result(service->shared, endpoint, request, reply);

@@ -18,7 +18,7 @@ static bool tokens_are_ahead(const struct raft_service *service) {
                core_number_clock(service->core);
 }
 
-// Tokens can be far ahead, after a restore or with a wrong date. So commands never wait until the
+// Tokens can be far ahead, after `--above` or with a wrong date. So commands never wait until the
 // date has caught up, but only long enough that the gap does not grow.
 void raft_service_limit_token_rate(struct raft_service *service, uint32_t proposed) {
     struct token_rate *rate = &service->paced.rate;
