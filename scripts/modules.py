@@ -91,7 +91,7 @@ MODULES: dict[str, tuple[str, str]] = {
                                            "consensus/machine/format"),
     "consensus/machine/access": ("access.h", machine_parts("format state")),
     "consensus/machine/locks": ("locks.h", "protocol/wire " + machine_parts("state access")),
-    "consensus/machine/keys": ("keys.h", machine_parts("state access")),
+    "consensus/machine/keys": ("keys.h", machine_parts("state access locks")),
     "consensus/machine/sessions": ("sessions.h", machine_parts("format state access locks keys")),
     "consensus/machine/snapshot": ("", "protocol/wire consensus/raft "
                                    + machine_parts("format state access locks keys sessions")),
@@ -137,7 +137,8 @@ MODULES: dict[str, tuple[str, str]] = {
                        + node_parts("rings core edge persist reports stage raft bft")),
     "dataplane/status": ("status_port.h", "protocol/wire protocol/names monitor/counters monitor/health monitor/http "
                                           "monitor/prometheus monitor/view dataplane/node " + node_parts("reports")),
-    "dataplane/recovery": ("recovery.h backup_file.h", "protocol/wire protocol/backup consensus/machine storage"),
+    "dataplane/recovery": ("recovery.h backup_file.h first_number.h",
+                           "protocol/wire protocol/backup protocol/registry consensus/machine storage"),
     "dataplane/daemon": ("addresses.h config.h groups.h groups_status.h hold_file.h host_report.h in_use.h "
                          "placement.h secure_mark.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
