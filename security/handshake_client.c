@@ -1,11 +1,12 @@
 // The client's side of the TLS handshake that gives it a session ticket. See handshake.h.
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base.h"
 #include "handshake.h"
+#include "private_key.h"
 #include "tls.h"
+#include "undumped.h"
 
 // A busy node drops steps, and forgets a handshake after a few hundred newer ones. So the first step backs
 // off, and the later ones are repeated quickly: the node then finishes the work that it has begun.
@@ -20,12 +21,13 @@
 
 #define TOO_OLD "the node runs a release that lacks this kind of handshake: upgrade it"
 
-struct handshake_talk { // the TLS session with a node
+struct handshake_talk { // the TLS session with a node, in pages that core dumps leave out
     uint8_t cookie[16];
     uint16_t cookie_flags;
     uint32_t acknowledged; // bytes of the output
     uint32_t granted;      // bytes of `grant`
     bool has_sent_user;
+    bool has_lent_key; // see lend_key()
     struct handshake_grant grant;
     struct key_file file;
     SSL_CTX *context; // NULL: the node's own context is used
@@ -43,10 +45,22 @@ static int offer_pre_shared(SSL *ssl, const EVP_MD *digest, const uint8_t **labe
     return (*session = tls_pre_shared_session(ssl, key->key)) != NULL;
 }
 
+// A handshake can wait for seconds, and OpenSSL keeps a key in ordinary memory. So OpenSSL gets the
+// private key only when it must sign, and advance() takes the key away in the same step.
+static int lend_key(SSL *ssl, void *unused) {
+    struct handshake_talk *talk = tls_owner(ssl);
+    EVP_PKEY *key = private_key_decode(talk->file.key_der, talk->file.key_der_bytes);
+    talk->has_lent_key = key != NULL && openssl.SSL_use_PrivateKey(ssl, key) == 1;
+    openssl.EVP_PKEY_free(key);
+    return talk->has_lent_key;
+}
+
 // Returns NULL, and closes the file, if it has no usable credentials.
 static SSL_CTX *handshake_use_credentials(struct key_file *file, const char *path,
                                           char error[256]) {
     SSL_CTX *context = NULL;
+    openssl.EVP_PKEY_free(file->key);
+    file->key = NULL;
     uint64_t end_s =
         file->own != NULL ? certificate_end_s(file->own) : file->pre_shared.label.expires_s;
     if ((file->own != NULL) == file->has_pre_shared)
@@ -62,6 +76,8 @@ static SSL_CTX *handshake_use_credentials(struct key_file *file, const char *pat
         key_file_close(file);
     else if (file->has_pre_shared)
         openssl.SSL_CTX_set_psk_use_session_callback(context, offer_pre_shared);
+    else
+        openssl.SSL_CTX_set_cert_cb(context, lend_key, NULL);
     return context;
 }
 
@@ -118,8 +134,7 @@ void handshake_abandon(struct handshake_client *client) {
     tls_end(&talk->tls);
     openssl.SSL_CTX_free(talk->context);
     key_file_close(&talk->file);
-    explicit_bzero(&talk->grant, sizeof talk->grant);
-    free(talk);
+    undumped_free(talk, sizeof *talk);
 }
 
 // With jitter, because clients that have begun together must not return together. Nodes are few.
@@ -178,7 +193,8 @@ static bool begin_talk(struct handshake_client *client, const struct sealed_cook
              end->uncertified ? "it has no certificate, or runs an older release"
                               : "not enough memory for a handshake");
     end->fault = end->uncertified ? HANDSHAKE_FAULT_OF_NODE : HANDSHAKE_FAULT_OF_FILE;
-    if (end->uncertified || (client->talk = calloc(1, sizeof *client->talk)) == NULL) return false;
+    if (end->uncertified || (client->talk = undumped_alloc(sizeof *client->talk)) == NULL)
+        return false;
     struct handshake_talk *talk = client->talk;
     if (!as_node && (talk->context = open_credentials(&talk->file, client->path, client->user,
                                                       end->error)) == NULL)
@@ -279,7 +295,7 @@ static enum handshake_fault handshake_explain(const struct handshake_talk *talk,
         snprintf(error, 256,
                  "the node's certificate is not trusted, and these credentials lack even the "
                  "authority that has signed them: append the cluster's authority.crt to them, or "
-                 "in a directory to ca.crt");
+                 "copy it into their directory");
     } else if (verified != X509_V_OK) {
         snprintf(error, 256,
                  "the node's certificate is not trusted (%s): the node or these credentials may be "
@@ -322,6 +338,8 @@ static enum handshake_result advance(const struct handshake_client *client,
                                (int)missing_bytes(talk));
         if (got > 0) talk->granted += (uint32_t)got;
     }
+    if (talk->has_lent_key) openssl.SSL_certs_clear(talk->tls.ssl);
+    talk->has_lent_key = false;
     if (got > 0) return finish(client, end);
     const char *failure = tls_failure(&talk->tls, got);
     if (failure != NULL) end->fault = handshake_explain(talk, failure, end->error);
@@ -363,6 +381,7 @@ enum handshake_result handshake_receive(struct handshake_client *client, uint64_
     client->repeats = 0;
     bool talks = !begins || take_cookie(client, from, data, end);
     enum handshake_result result = talks ? advance(client, end) : HANDSHAKE_FAILED;
+    undumped_wipe_traces();
     client->moved_ns = now_ns;
     if (talks && result != HANDSHAKE_DONE) send_ask(client, now_ns); // after a failure, the alert
     if (result != HANDSHAKE_GOES_ON) handshake_abandon(client);

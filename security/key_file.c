@@ -1,11 +1,13 @@
 // Parses key files: PEM blocks with certificates, private keys and secrets. See key_file.h.
 #include "key_file.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base.h"
 #include "key_text.h"
+#include "pem.h"
+#include "private_key.h"
+#include "undumped.h"
 
 uint32_t pre_shared_secret_id(const uint8_t secret[CIPHER_SECRET_BYTES]) {
     uint32_t id;
@@ -45,7 +47,10 @@ static const char *parse_certificate(struct key_file *file, const uint8_t *bytes
 
 static const char *parse_private_key(struct key_file *file, const uint8_t *bytes, long length) {
     if (file->key != NULL) return "has more than one private key";
-    file->key = openssl.d2i_AutoPrivateKey(NULL, &bytes, length);
+    file->key_der_bytes = (size_t)length;
+    if ((file->key_der = undumped_alloc(file->key_der_bytes)) == NULL)
+        return "does not fit into memory";
+    file->key = private_key_decode(memcpy(file->key_der, bytes, (size_t)length), (size_t)length);
     return file->key == NULL ? "has a private key that is damaged or needs a password" : NULL;
 }
 
@@ -94,38 +99,30 @@ static const char *take_block(struct key_file *file, const char *name, const uin
     return NULL;
 }
 
-static const char *parse_blocks(struct key_file *file, const char *text, size_t bytes) {
-    BIO *bio = openssl.BIO_new_mem_buf(text, (int)bytes);
-    const char *wrong = bio == NULL ? "does not fit into memory" : NULL;
-    char *name, *header;
-    uint8_t *data;
-    long length;
-    uint32_t blocks = 0;
-    openssl.ERR_clear_error();
-    for (; wrong == NULL && openssl.PEM_read_bio(bio, &name, &header, &data, &length); blocks++) {
-        wrong = take_block(file, name, data, length);
-        openssl.CRYPTO_free(name, __FILE__, __LINE__);
-        openssl.CRYPTO_free(header, __FILE__, __LINE__);
-        openssl.CRYPTO_clear_free(data, (size_t)length, __FILE__, __LINE__);
+static const char *parse_blocks(struct key_file *file, char *text, size_t bytes) {
+    struct pem_text rest = {text, text + bytes};
+    struct pem_block block;
+    enum pem_result result = pem_next(&rest, &block);
+    if (result == PEM_END)
+        return memchr(text, 0, bytes) != NULL ? "is binary or UTF-16, and not a PEM file"
+                                              : "has no line that begins with -----BEGIN";
+    for (; result == PEM_BLOCK; result = pem_next(&rest, &block)) {
+        const char *wrong = take_block(file, block.name, block.bytes, (long)block.length);
+        if (wrong != NULL) return wrong;
     }
-    if (wrong == NULL && ERR_GET_REASON(openssl.ERR_peek_error()) != PEM_R_NO_START_LINE)
-        wrong = "has a block that is damaged or cut off";
-    if (wrong == NULL && blocks == 0)
-        wrong = memchr(text, 0, bytes) != NULL ? "is binary or UTF-16, and not a PEM file"
-                                               : "has no line that begins with -----BEGIN";
-    openssl.BIO_free(bio);
-    return wrong;
+    return result == PEM_END ? NULL : "has a block that is damaged or cut off";
 }
 
-static const char *take_text(struct key_file *file, const char *text, size_t bytes) {
-    const char *line = memmem(text, bytes, KEY_TEXT_AUTHORITIES, strlen(KEY_TEXT_AUTHORITIES));
+static const char *take_text(struct key_file *file, char *text, size_t bytes) {
+    char *line = memmem(text, bytes, KEY_TEXT_AUTHORITIES, strlen(KEY_TEXT_AUTHORITIES));
     const char *wrong = parse_blocks(file, text, line != NULL ? (size_t)(line - text) : bytes);
     if (wrong != NULL || line == NULL) return wrong;
     for (uint32_t i = 0; i < file->other_count; i++) file->only_sent[i] = true;
-    const char *rest = line + strlen(KEY_TEXT_AUTHORITIES);
+    char *rest = line + strlen(KEY_TEXT_AUTHORITIES);
     size_t left = (size_t)(text + bytes - rest);
-    return memmem(rest, left, "-----BEGIN", 10) != NULL ? parse_blocks(file, rest, left)
-                                                        : "has no authority in its ca.crt";
+    return memmem(rest, left, "-----BEGIN", 10) != NULL
+               ? parse_blocks(file, rest, left)
+               : "has no authority in its ca.crt or authority.crt";
 }
 
 static const char *separate_own_certificate(struct key_file *file) {
@@ -170,7 +167,7 @@ static bool read_file(struct key_file *file, const char *path, enum purpose purp
                       char error[256]) {
     *file = (struct key_file){0};
     if (!openssl_load(error)) return false;
-    char *text = malloc(KEY_TEXT_BYTES);
+    char *text = undumped_alloc(KEY_TEXT_BYTES);
     if (text == NULL) {
         snprintf(error, 256, "not enough memory to read a key file");
         return false;
@@ -179,8 +176,8 @@ static bool read_file(struct key_file *file, const char *path, enum purpose purp
     const char *wrong = length >= 0 ? take_text(file, text, (size_t)length) : NULL;
     if (wrong == NULL && purpose != FOR_KEY_ALONE) wrong = separate_own_certificate(file);
     openssl.ERR_clear_error();
-    explicit_bzero(text, length >= 0 ? (size_t)length : KEY_TEXT_BYTES);
-    free(text);
+    undumped_free(text, KEY_TEXT_BYTES);
+    undumped_wipe_traces();
     if (wrong == NULL) return length >= 0;
     snprintf(error, 256, "the key file %.150s %s", path, wrong);
     key_file_close(file);
@@ -206,6 +203,7 @@ bool key_file_of_pre_shared(struct key_file *file, const uint8_t *bytes, uint32_
 
 void key_file_close(struct key_file *file) {
     openssl.EVP_PKEY_free(file->key);
+    undumped_free(file->key_der, file->key_der_bytes);
     openssl.X509_free(file->own);
     for (uint32_t i = 0; i < file->other_count; i++) openssl.X509_free(file->others[i]);
     explicit_bzero(file, sizeof *file);

@@ -31,7 +31,10 @@ uint64_t pre_shared_fingerprint(const struct pre_shared_key *key); // tells noth
 
 struct key_file {
     EVP_PKEY *key; // NULL: none
-    X509 *own;     // the certificate of that key. NULL: none
+    // The DER of the key as it was read, in pages that core dumps leave out. See private_key.h.
+    uint8_t *key_der;
+    size_t key_der_bytes;
+    X509 *own; // the certificate of that key. NULL: none
     uint32_t other_count;
     X509 *others[KEY_FILE_CERTIFICATES]; // CAs and intermediates. See tls_is_anchor()
     bool marked[KEY_FILE_CERTIFICATES];  // the certificate's block is a TRUSTED CERTIFICATE

@@ -9,9 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "undumped.h"
 
 // ---------------------------------------------------------------- access
 
@@ -105,9 +106,10 @@ static ssize_t key_text_read_file(const char *path, enum secrecy secrecy, char t
 
 // ---------------------------------------------------------------- directories
 
-static const char *const parts[] = {"tls.key", "tls.crt", "ca.crt"};
+static const char *const parts[] = {"tls.key", "tls.crt", "authority.crt", "ca.crt"};
 #define PARTS      (sizeof parts / sizeof *parts)
-#define PART_BYTES (PATH_MAX + sizeof "/tls.key")
+#define TRUSTED    2u // the first part with trusted certificates. Only one such part is read
+#define PART_BYTES (PATH_MAX + sizeof "/authority.crt")
 #define READS_MAX  4u // of a directory that changes meanwhile
 
 // Adds all that shows a change of the file to a hash.
@@ -143,7 +145,7 @@ bool key_text_has_changed(const char *path, uint64_t *version) {
     return *version != before;
 }
 
-// Joins the texts of tls.key, tls.crt and ca.crt. Returns the length, or -1.
+// Joins the texts of tls.key, tls.crt and the trusted certificates. Returns the length, or -1.
 static ssize_t read_parts(const char *directory, enum secrecy of_key, char text[KEY_TEXT_BYTES],
                           char error[256]) {
     ssize_t length = 0;
@@ -151,7 +153,9 @@ static ssize_t read_parts(const char *directory, enum secrecy of_key, char text[
         char path[PART_BYTES];
         struct stat file;
         snprintf(path, sizeof path, "%s/%s", directory, parts[i]);
-        if (stat(path, &file) == 0 ? !S_ISREG(file.st_mode) : errno == ENOENT) {
+        const bool is_missing = stat(path, &file) == 0 ? !S_ISREG(file.st_mode) : errno == ENOENT;
+        if (is_missing && i == TRUSTED) continue;
+        if (is_missing) {
             snprintf(error, 256,
                      "the directory %.130s has no file %s. Name a key file, or a directory with "
                      "tls.key, tls.crt and ca.crt",
@@ -159,12 +163,13 @@ static ssize_t read_parts(const char *directory, enum secrecy of_key, char text[
             return -1;
         }
         enum secrecy secrecy = i == 0 || of_key == UNCHECKED ? of_key : PUBLIC;
-        if (i == PARTS - 1) // if it has no room, the text counts as too long
+        if (i >= TRUSTED) // if it has no room, the text counts as too long
             length +=
                 snprintf(text + length, KEY_TEXT_BYTES - (size_t)length, KEY_TEXT_AUTHORITIES);
         if ((length = key_text_read_file(path, secrecy, text, (size_t)length, error)) < 0)
             return -1;
         if (length > 0) text[length++] = '\n'; // a file may end without one
+        if (i >= TRUSTED) break;
     }
     return length;
 }
@@ -217,13 +222,11 @@ static const struct kept *find_file(const struct stat *file) {
 
 static const struct kept *read_and_cache_stream(const char *path, const struct stat *file,
                                                 char error[256]) {
-    struct kept *kept =
-        mmap(NULL, sizeof *kept, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (kept == MAP_FAILED) {
+    struct kept *kept = undumped_alloc(sizeof *kept);
+    if (kept == NULL) {
         report_errno(path, error);
         return NULL;
     }
-    (void)madvise(kept, sizeof *kept, MADV_DONTDUMP);
     // This descriptor stays open, so that no later file gets the inode number of a named pipe.
     int pin = open(path, O_PATH | O_CLOEXEC);
     kept->length = key_text_read_file(path, PRIVATE, kept->text, 0, error);
@@ -234,7 +237,7 @@ static const struct kept *read_and_cache_stream(const char *path, const struct s
                  path);
     if (kept->length <= 0) {
         if (pin >= 0) close(pin);
-        munmap(kept, sizeof *kept);
+        undumped_free(kept, sizeof *kept);
         return NULL;
     }
     kept->next = kept_list;

@@ -36,7 +36,7 @@ static const char *use_certificates(SSL_CTX *context, const struct key_file *fil
     X509_STORE *store = openssl.SSL_CTX_get_cert_store(context);
     bool trusts = false;
     if (!openssl.SSL_CTX_use_certificate(context, file->own) ||
-        !openssl.SSL_CTX_use_PrivateKey(context, file->key))
+        (file->key != NULL && !openssl.SSL_CTX_use_PrivateKey(context, file->key)))
         return "OpenSSL does not accept its key; it may be too short";
     openssl.X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     for (uint32_t i = 0; i < file->other_count; i++) {

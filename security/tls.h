@@ -20,7 +20,7 @@ struct tls {
 // TRUSTED CERTIFICATE.
 bool tls_is_anchor(const struct key_file *file, uint32_t number);
 bool tls_has_issuer(const struct key_file *file, const X509 *certificate); // compares only names
-// Creates a context for TLS 1.3 only, with any certificates of the file. NULL: see `error`.
+// Creates a context for TLS 1.3 only, with any certificates and key of the file. NULL: see `error`.
 SSL_CTX *tls_create_context(const struct key_file *file, SSL_verify_cb verify, char error[256]);
 int tls_verify(int valid, X509_STORE_CTX *store); // `verify` must end with this
 SSL_SESSION *tls_pre_shared_session(SSL *ssl, const uint8_t key[CIPHER_SECRET_BYTES]);

@@ -7,6 +7,7 @@
 
 #include "fuzz.h"
 #include "parties.h"
+#include "private_key.h"
 
 #define ADDRESS 0x200u
 #define STEPS   8u
@@ -37,6 +38,8 @@ static void read_as_key_file(const uint8_t *data, size_t size) {
     MUST(file != NULL && fwrite(data, 1, size, file) == size && fchmod(fileno(file), 0600) == 0 &&
          fclose(file) == 0);
     (void)handshake_check_credentials(parties_file("input"), NULL, error);
+    openssl.EVP_PKEY_free(private_key_decode(data, size)); // base64 would hide it from the fuzzer
+    openssl.ERR_clear_error();
 }
 
 // The gate has checked the head and the cookie.

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 
 static void default_to(const char **field, const char *variable) {
     const char *value = getenv(variable);
@@ -56,6 +57,8 @@ bool login_complete(struct login *login, const char *system, char error[256]) {
     if (login->password_file != NULL && !read_password(login, error)) return false;
     if (strcmp(system, "etcd") == 0) default_to_etcdctl(login);
     if (redis) default_to(&remote->password, "REDISCLI_AUTH");
+    if (remote->password != NULL || remote->cert != NULL)
+        (void)prctl(PR_SET_DUMPABLE, 0); // a core dump would have the password or the key
     if (!redis && (remote->user == NULL) != (remote->password == NULL))
         remote_say(error, "a login needs both --%s-user and --%s-password-file", system, system);
     else if (remote->key != NULL && remote->cert == NULL)

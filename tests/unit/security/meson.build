@@ -1,4 +1,4 @@
-names = ['channel', 'handshake', 'keyring', 'queue', 'key_text', 'gateways', 'renewal']
+names = ['channel', 'handshake', 'keyring', 'queue', 'key_text', 'gateways', 'renewal', 'dumps']
 sources = ['parties.c']
 foreach name : names
   sources += 'test_' + name + '.c'

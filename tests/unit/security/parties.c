@@ -10,6 +10,7 @@
 
 #include "authority.h"
 #include "libraries.h"
+#include "pem.h"
 #include "wire.h"
 
 struct datagram parties_sent;
@@ -130,19 +131,15 @@ enum handshake_result parties_shake(struct parties_shake *shake, struct handshak
 
 uint32_t parties_block(const char *name, const char *type, uint8_t bytes[HANDSHAKE_USER_MAX]) {
     FILE *file = fopen(parties_file(name), "r");
-    BIO *bio = openssl.BIO_new_fd(fileno(file), BIO_NOCLOSE);
-    char *found, *header;
-    uint8_t *data;
-    long length, taken = 0;
-    while (taken == 0 && openssl.PEM_read_bio(bio, &found, &header, &data, &length)) {
-        if (strcmp(found, type) == 0) memcpy(bytes, data, (size_t)(taken = length));
-        openssl.CRYPTO_free(found, __FILE__, __LINE__);
-        openssl.CRYPTO_free(header, __FILE__, __LINE__);
-        openssl.CRYPTO_free(data, __FILE__, __LINE__);
-    }
-    openssl.BIO_free(bio);
+    char text[2 * HANDSHAKE_USER_MAX];
+    struct pem_text rest = {text, text + fread(text, 1, sizeof text, file)};
     fclose(file);
-    return (uint32_t)taken;
+    for (struct pem_block block; pem_next(&rest, &block) == PEM_BLOCK;) {
+        if (strcmp(block.name, type) != 0) continue;
+        memcpy(bytes, block.bytes, block.length);
+        return (uint32_t)block.length;
+    }
+    return 0;
 }
 
 static char directory[256];

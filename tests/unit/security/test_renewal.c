@@ -213,17 +213,13 @@ static void a_renewal_changes_only_key_and_dates(void **state) {
 // Makes NAME.key and NAME.crt, and returns the key in DER.
 static uint8_t *certify_apart(const char *name, long *length) {
     const struct authority_parameters order = {name, 0, DAY_S, .key = AUTHORITY_P256};
-    char key[256], certificate[256], *kind, *header;
-    uint8_t *bytes;
+    char key[256], certificate[256], file[32];
+    uint8_t *bytes = malloc(HANDSHAKE_USER_MAX);
     snprintf(key, sizeof key, "%.200s.key", parties_file(name));
     snprintf(certificate, sizeof certificate, "%.200s.crt", parties_file(name));
     assert_true(authority_certify_apart(paths.authority, &order, key, certificate, error));
-    int fd = open(key, O_RDONLY);
-    BIO *bio = openssl.BIO_new_fd(fd, BIO_CLOSE);
-    assert_true(openssl.PEM_read_bio(bio, &kind, &header, &bytes, length));
-    openssl.BIO_free(bio);
-    openssl.CRYPTO_free(kind, __FILE__, __LINE__);
-    openssl.CRYPTO_free(header, __FILE__, __LINE__);
+    snprintf(file, sizeof file, "%s.key", name);
+    assert_true((*length = parties_block(file, "PRIVATE KEY", bytes)) > 0);
     return bytes;
 }
 
@@ -249,8 +245,8 @@ static void a_renewal_needs_the_private_key(void **state) {
     assert_int_equal(renew_with_key(right, length), RENEWAL_CHANGED);
     assert_int_equal(rotation_apply(&rotation, ROTATION_CLIENTS, parties_file("shop.crt"), error),
                      RENEWAL_CHANGED);
-    openssl.CRYPTO_free(right, __FILE__, __LINE__);
-    openssl.CRYPTO_free(wrong, __FILE__, __LINE__);
+    free(right);
+    free(wrong);
 }
 
 static void hosts_are_names_or_addresses(void **state) {
