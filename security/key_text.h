@@ -1,7 +1,8 @@
 // Reads the text of a key file, checks its permissions, and caches it if it can be read only once.
 //
 // A directory stands for its files tls.key, tls.crt and ca.crt, which are the parts of a secret in
-// Kubernetes. Others may read the last two, but not write them.
+// Kubernetes. Others may read the last two, but not write them. If it has an authority.crt, that
+// takes the place of ca.crt, which is then for the TLS of gateways.
 //
 // A process reads a pipe, a terminal or a socket once, and keeps the text until it exits, in pages
 // that core dumps leave out. Any thread may call these functions, also in the child after fork().
@@ -12,7 +13,7 @@
 #include <sys/types.h>
 
 #define KEY_TEXT_BYTES (64u << 10)
-// In the text of a directory, this line stands before ca.crt.
+// In the text of a directory, this line stands before the trusted certificates.
 #define KEY_TEXT_AUTHORITIES "(the directory's authorities)\n"
 
 // Sets whether a key file may be readable by its group. A node calls this before it reads a key.
@@ -24,7 +25,7 @@ ssize_t key_text_read(const char *path, char text[KEY_TEXT_BYTES], char error[25
 ssize_t key_text_inspect(const char *path, char text[KEY_TEXT_BYTES], char error[256]);
 // Whether the file has changed since the last call. *version is 0 at first, and this updates it.
 // Links are followed, because tools that hand out certificates replace links. A directory changes
-// with each of its three files. A pipe never changes.
+// with each of its files. A pipe never changes.
 #define KEY_TEXT_MISSING 0u // the version of a path that leads nowhere
 bool key_text_has_changed(const char *path, uint64_t *version);
 // A path such as /dev/fd/5 can lead elsewhere later. If the text of `path` is kept, this returns a

@@ -157,6 +157,10 @@ static void a_directory_stands_for_three_files(void **state) {
     assert_true(swap_to("b") && has_text(".", TEXT_B) && has_changed(&last));
     write_and_close(creat("ca.crt", 0), "changed in place");
     assert_true(has_changed(&last));
+    write_and_close(creat("authority.crt", 0644), "nodes");
+    assert_true(has_changed(&last));
+    assert_true(has_text(".", "b/tls.key\nb/tls.crt\n" KEY_TEXT_AUTHORITIES "nodes\n"));
+    unlink("authority.crt");
     chmod("ca.crt", 0664);
     assert_true(key_text_read(".", text, error) < 0 && strstr(error, "can change ./ca.crt"));
     chmod("tls.key", 0644);
