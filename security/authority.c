@@ -135,37 +135,6 @@ bool authority_publish(const char *authority, const char *path, char error[256])
     return made;
 }
 
-// Beside the other authority's root, an intermediate is trusted only as a TRUSTED CERTIFICATE.
-// False: no slot would be left for the client's own certificate.
-static bool add_to_bundle(struct key_file *bundle, const struct key_file *issuer) {
-    struct key_file alone = {0};
-    borrow_certificates(&alone, issuer);
-    if (bundle->other_count + alone.other_count >= KEY_FILE_CERTIFICATES) return false;
-    for (uint32_t i = 0; i < alone.other_count; i++) {
-        bundle->marked[bundle->other_count] =
-            tls_is_anchor(&alone, i) && openssl.X509_self_signed(alone.others[i], 0) != 1;
-        bundle->others[bundle->other_count++] = alone.others[i];
-    }
-    return true;
-}
-
-bool authority_publish_both(const char *listeners, const char *authority, const char *path,
-                            char error[256]) {
-    const char *const paths[] = {listeners, authority};
-    struct key_file issuers[2] = {0}, bundle = {0};
-    bool made = true;
-    for (size_t i = listeners == NULL; made && i < 2; i++) {
-        made = issue_read_issuer(&issuers[i], paths[i], error);
-        if (!made || add_to_bundle(&bundle, &issuers[i])) continue;
-        snprintf(error, 256, "%.150s has too many certificates: remove some", paths[i]);
-        made = false;
-    }
-    made = made && key_file_create(path, &bundle, error);
-    for (size_t i = 0; i < 2; i++)
-        if (issuers[i].own != NULL) key_file_close(&issuers[i]);
-    return made;
-}
-
 // ---------------------------------------------------------------- nodes and clients
 
 // A client's name that is a URI goes where such names belong. `uri` is a buffer for it.

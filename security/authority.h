@@ -25,11 +25,6 @@ bool authority_new_with(const char *path, const struct voter_list *voters, enum 
 // if it has the CA's own certificate, and is replaced otherwise.
 bool authority_publish(const char *authority, const char *path, char error[256]);
 
-// The same for a client of both gateways and nodes: the listeners' certificates, and then those of
-// the cluster's authority. `listeners` may be NULL.
-bool authority_publish_both(const char *listeners, const char *authority, const char *path,
-                            char error[256]);
-
 struct new_voters { // the caller zeroes it, sets list.cluster, and wipes it after use
     struct voter_list list;
     uint8_t secrets[BFT_NODES_MAX][CIPHER_SECRET_BYTES];

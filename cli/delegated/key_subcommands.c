@@ -94,8 +94,8 @@ const struct subcommand subcommand_cluster_extend = {
 #define CLIENT_OPTIONS 3 // the first ones, which are not for nodes
 static const struct option_spec file_options[] = {
     {0, "split", NULL, OPTION_FLAG, AT(split), 0, 0,
-     "create the directory NAME, or --out, with tls.key, tls.crt and ca.crt, which clients of "
-     "gateways can also use"},
+     "create the directory NAME, or --out, with tls.key, tls.crt and ca.crt for clients of "
+     "gateways, and authority.crt for native clients"},
     {0, "key-type", AUTHORITY_KEY_NAMES, OPTION_CHOICE, AT(key), 0, 0,
      "default: ed25519, which gRPC's libraries for Java and Python cannot use; with --split, p256"},
     {0, "pre-shared", NULL, OPTION_FLAG, AT(pre_shared), 0, 0,

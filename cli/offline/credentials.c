@@ -360,9 +360,11 @@ static int make_split(struct credentials_parameters *wanted, const char *name,
         .name = name, .valid_s = wanted->valid_ms / 1000, .key = key_of(wanted, AUTHORITY_P256)};
     const char *authority = PATH("%s/" AUTHORITY_FILE, wanted->directory),
                *listeners = PATH("%s/" LISTENERS_FILE, wanted->directory);
-    const char *paths[] = {PATH("%s/tls.key", directory), PATH("%s/tls.crt", directory),
-                           PATH("%s/ca.crt", directory), NULL};
     if (!files_exist(listeners)) listeners = NULL;
+    // A TLS client that trusted the cluster's authority would take any node for a gateway.
+    const char *paths[] = {PATH("%s/tls.key", directory), PATH("%s/tls.crt", directory),
+                           PATH("%s/authority.crt", directory),
+                           listeners ? PATH("%s/ca.crt", directory) : NULL, NULL};
     if (strcmp(directory, "-") == 0 || strlen(name) > TICKET_GATEWAY_NAME_MAX)
         return usage_error("%s.", strlen(name) > TICKET_GATEWAY_NAME_MAX
                                       ? "The name of a gateway's client can have at most 104 bytes"
@@ -370,15 +372,16 @@ static int make_split(struct credentials_parameters *wanted, const char *name,
     if (!files_make_directory(directory, "--out", wanted->error))
         return files_failed(wanted->error);
     if (!authority_certify_apart(authority, &credentials, paths[0], paths[1], wanted->error) ||
-        !authority_publish_both(listeners, authority, paths[2], wanted->error)) {
+        !authority_publish(authority, paths[2], wanted->error) ||
+        (listeners && !authority_publish(listeners, paths[3], wanted->error))) {
         files_remove_directory(directory);
         return files_failed(wanted->error);
     }
     if (!listeners)
         output_error("warning",
-                     "ca.crt has only the cluster's authority, because %s has no " LISTENERS_FILE
-                     ". If another one has signed the gateways' certificates, append it.",
-                     wanted->directory);
+                     "%s has no ca.crt, because %s has no " LISTENERS_FILE
+                     ". Put the authority that has signed the gateways' certificates there.",
+                     directory, wanted->directory);
     return files_print(paths);
 }
 

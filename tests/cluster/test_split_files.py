@@ -1,5 +1,4 @@
 """Native clients take the files of `credentials new --split`. gateway_files.sh tries them at a gateway."""
-import shutil
 import subprocess
 import unittest
 
@@ -44,7 +43,8 @@ class SplitFiles(unittest.TestCase):
     def test_without_an_authority_for_listeners(self):
         with Cluster(secure=True) as cluster:
             (cluster.folder / "cluster/authority/listeners.pem").unlink()
-            self.assertIn("ca.crt has only the cluster's authority", admit_shop(cluster))
+            self.assertIn("has no ca.crt", admit_shop(cluster))
+            self.assertFalse((cluster.folder / "shop/ca.crt").exists())
             self.assert_served(cluster)
 
     def test_an_intermediate_authority_stays_trusted_beside_that_of_the_listeners(self):
@@ -60,8 +60,20 @@ class SplitFiles(unittest.TestCase):
             admit_shop(cluster)
             self.assert_served(cluster)
 
-    def test_a_ca_crt_for_gateways_alone_is_named(self):
+    def test_ca_crt_does_not_accept_a_node_as_a_server(self):
         with Cluster(secure=True) as cluster:
             admit_shop(cluster)
-            shutil.copy(cluster.folder / "cluster/listeners.crt", cluster.folder / "shop/ca.crt")
-            self.assertIn("append the cluster's authority.crt", write_as_shop(cluster).stderr)
+            for name, accepts in ("ca.crt", False), ("authority.crt", True):
+                words = "openssl", "verify", "-purpose", "sslserver", "-CAfile", "shop/" + name, "cluster/node-1/node.pem"
+                done = subprocess.run(words, cwd=cluster.folder, capture_output=True)
+                self.assertEqual(done.returncode == 0, accepts, name)
+
+    def test_a_missing_authority_is_named_and_may_also_be_in_ca_crt(self):
+        with Cluster(secure=True) as cluster:
+            admit_shop(cluster)
+            shop = cluster.folder / "shop"
+            authority = (shop / "authority.crt").read_text()
+            (shop / "authority.crt").unlink()
+            self.assertIn("the cluster's authority.crt", write_as_shop(cluster).stderr)
+            (shop / "ca.crt").write_text((shop / "ca.crt").read_text() + authority)  # as 0.8.0 has made it
+            self.assert_served(cluster)
