@@ -12,7 +12,7 @@
 //
 //     int main(void) {
 //         char error[CONCLAVE_ERROR_BYTES];
-//         struct conclave_options options = {.endpoints = "127.0.0.1:7100", .background = true};
+//         struct conclave_options options = {.endpoints = "127.0.0.1:7100"};
 //         conclave_t *c = NULL;
 //         if (conclave_open(&options, &c, error) != CONCLAVE_OK) return puts(error), 1;
 //
@@ -177,7 +177,9 @@ struct conclave_options {
     void *context; // for both callbacks
     size_t size;
     uint32_t background; // true: a thread of the library drives the handle, for any thread to use
-    uint32_t reserved;
+    // true: the library starts no thread, so it renews leases only while you drive the handle.
+    // Otherwise a thread renews them whenever you are busy, or a callback is.
+    uint32_t polled;
     // For a secure cluster: the file with this client's certificate and key, or its pre-shared key.
     // Default: the variable CONCLAVE_CREDENTIALS. "", or neither: frames are not sealed. You can
     // replace the file while the program runs: a handle in use notices that within a second. A file
@@ -203,19 +205,16 @@ struct conclave_options {
 // address. Slower names are resolved in the background.
 enum conclave_status conclave_open(const struct conclave_options *options, conclave_t **handle,
                                    char *error) CONCLAVE_SIZED_2(conclave_open);
-// Ends open operations and watches with CONCLAVE_CLOSED, and frees everything. By default, it calls
-// no other callback. Leases that are still open expire at the cluster after their TTL, and their
-// locks with them. It waits only while locks that you have released are still going back, such as
-// kept ones: for 250 ms at most if the cluster is silent. NULL is allowed.
+// Runs on_lost with CONCLAVE_CLOSED for the leases and grants that you still hold, ends open
+// operations and watches with that status, and frees everything. Those leases expire at the cluster
+// after their TTL, and their locks with them. It waits only while locks that you have released are
+// still going back, such as kept ones: for 250 ms at most if the cluster is silent. NULL is allowed.
 //
 // Call it from a callback only through exit(): while a callback or a blocking call uses the handle,
 // it ends the handle's work, but can't free it.
 void conclave_close(conclave_t *handle);
 
-// For a handle with `background`, and those of the other groups: no callback delays the on_lost of
-// a lease or grant. If a callback blocks, on_lost runs beside it on another thread, of which there
-// are up to 256. conclave_close() first runs on_lost with CONCLAVE_CLOSED for all that you still
-// hold. CONCLAVE_OK, _BAD_REQUEST (the handle has no `background`), _SYSTEM.
+// Does nothing, and returns CONCLAVE_OK: every handle reports all losses.
 enum conclave_status conclave_report_all_losses(conclave_t *handle);
 
 // The number of this release, such as "0.8.0".
@@ -268,8 +267,11 @@ enum conclave_status conclave_abandon(conclave_t *handle, const void *context);
 // The callback runs exactly once, before all other callbacks for what the same round received. The
 // locks of the lease then count as not held, and waits under it end with CONCLAVE_LEASE_EXPIRED.
 // The reason is CONCLAVE_UNKNOWN (not renewed in time, or a copy of this process also renews it),
-// _LEASE_EXPIRED or _NO_LEASE (revoked). It does not run after conclave_lease_close() or
-// conclave_close().
+// _LEASE_EXPIRED, _NO_LEASE (revoked) or _CLOSED. It does not run after conclave_lease_close().
+//
+// Neither your work nor another callback delays an on_lost: it then runs beside them on a thread of
+// the library, of which there are up to 256. The exception is a handle that you drive yourself
+// (see the end of this header), whose callbacks all run on your thread.
 //
 // You need not close a lost lease: it no longer counts towards conclave_options.leases. Later
 // requests under it are refused with CONCLAVE_LEASE_EXPIRED or CONCLAVE_NO_LEASE.
@@ -491,7 +493,8 @@ struct conclave_result {
 // With an event loop: wait until conclave_fd() is readable or conclave_timeout_ms() has passed,
 // then call conclave_process(). Ask for the timeout again after every call into the library. A
 // handle with `background` needs none of this: its descriptor and its timeout are -1, and
-// conclave_pump() only sleeps.
+// conclave_pump() only sleeps. Once you have called one of these four functions for another handle,
+// its callbacks run only inside your calls.
 
 // The socket, for poll(2) and similar calls. Don't read from it or write to it. It is valid until
 // the handle is closed.

@@ -80,6 +80,7 @@ static enum conclave_status open_handles(conclave_agent_t *agent, char *error) {
         .locks = from->locks,
         .watches = from->watches,
         .background = !from->polled,
+        .polled = from->polled,
         .credentials = from->credentials,
         .accept_open = from->accept_open,
         .revoke_on_exit = from->revoke_on_exit,

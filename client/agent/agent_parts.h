@@ -24,6 +24,8 @@
 #include "conclave/agent.h"
 #include "handle.h"
 
+#define AGENT_COMPARISONS (CONCLAVE_AGENT_IF_REVISION | CONCLAVE_AGENT_IF_VERSION)
+
 #define AGENT_CLOSED      (1u << 31) // in conclave_agent.gate
 #define AGENT_CHUNK_ITEMS 256u
 #define AGENT_INDEX_BITS  20u

@@ -199,7 +199,8 @@ static void check_release(struct call_review *review, const struct conclave_agen
 // ---------------------------------------------------------------- keys
 
 static void check_write(struct call_review *review, const struct conclave_agent_call *call) {
-    bool compares = (call->flags & CONCLAVE_AGENT_IF_VERSION) != 0;
+    bool compares = (call->flags & AGENT_COMPARISONS) != 0;
+    uint64_t wanted = call->flags & CONCLAVE_AGENT_IF_REVISION ? call->revision : call->version;
     (void)check_key(review, call->name);
     check_value(review, call->value, CONCLAVE_LARGE_MAX);
     if (call->item) check_item(review, call->item, CONCLAVE_AGENT_ACQUIRE);
@@ -210,9 +211,11 @@ static void check_write(struct call_review *review, const struct conclave_agent_
     (void)require(review, call->operation == CONCLAVE_AGENT_PUT || !(call->lease || call->ttl_ms),
                   "Only a put has a lease or a TTL.");
     (void)require(review, call->operation != CONCLAVE_AGENT_ADD || !compares,
-                  "An add can't compare the version: use a transaction.");
-    (void)require(review, call->operation == CONCLAVE_AGENT_PUT || !compares || call->version,
-                  "A key that exists has a version of at least 1.");
+                  "An add can't compare the key: use a transaction.");
+    (void)require(review, call->operation == CONCLAVE_AGENT_PUT || !compares || wanted,
+                  "A key that exists has a revision and a version of at least 1.");
+    (void)require(review, (call->flags & AGENT_COMPARISONS) != AGENT_COMPARISONS,
+                  "A write compares either the revision or the version.");
     if (!(call->flags & CONCLAVE_AGENT_SEQUENTIAL)) return;
     check_value(review, call->value, CONCLAVE_VALUE_MAX);
     (void)require(review,

@@ -62,12 +62,13 @@ static enum conclave_status
 send_write(struct agent_item *item, const struct conclave_agent_call *call, conclave_done_fn done) {
     conclave_t *handle = item->group->handle;
     struct conclave_write_options options = {.version = call->version, .ttl_ms = call->ttl_ms};
+    if (call->flags & CONCLAVE_AGENT_IF_REVISION) options.revision = call->revision;
     if (call->item) options.grant = grant_of(item->agent, call->item);
     if (call->operation == CONCLAVE_AGENT_DELETE)
         return conclave_key_delete_start(handle, call->name.data, call->name.length, &options, done,
                                          item);
     if (!find_lease(item->agent, call->lease, &options.lease)) return CONCLAVE_NO_LEASE;
-    if (call->flags & CONCLAVE_AGENT_IF_VERSION && !call->version)
+    if (call->flags & AGENT_COMPARISONS && !options.version && !options.revision)
         options.how = CONCLAVE_PUT_CREATE;
     if (call->flags & CONCLAVE_AGENT_SEQUENTIAL) options.how = CONCLAVE_PUT_SEQUENTIAL;
     return conclave_key_put_start(handle, call->name.data, call->name.length, call->value.data,

@@ -83,10 +83,15 @@ static enum conclave_status watch(struct agent_item *item, const struct conclave
     return status;
 }
 
+static enum conclave_what state_of(const struct conclave_observer *observer) {
+    if (!observer->known) return CONCLAVE_LEADER_UNKNOWN;
+    return observer->token != 0 ? CONCLAVE_GRANTED : CONCLAVE_RELEASED;
+}
+
 static void on_change(void *context, const struct conclave_observer *observer) {
     const struct agent_item *item = context;
     const struct conclave_event event = {
-        .what = observer->token != 0 ? CONCLAVE_GRANTED : CONCLAVE_RELEASED,
+        .what = state_of(observer),
         .space = CONCLAVE_SPACE_ELECTION,
         .name = observer->name,
         .name_length = (uint32_t)strlen(observer->name),

@@ -171,6 +171,10 @@ uint64_t engine_next_timeout(const struct engine *engine) {
                    timers_next_ns(&engine->watches.timers));
 }
 
+uint64_t engine_next_timeout_of_holder(const struct engine *engine) {
+    return engine->locks.lease_timers.count > 0 ? engine_next_timeout(engine) : NEVER;
+}
+
 // ---------------------------------------------------------------- invariants
 
 // A count that is too high would refuse the caller's operations for good.

@@ -188,6 +188,14 @@ bool engine_lease_forget(struct engine *engine, uint64_t now_ns, uint64_t lease)
 // Reports the leases and holds that are lost by now, and calls no other callback. Unlike a tick,
 // this may run during a callback. With `closes`, it reports all the others as ENGINE_CLOSED.
 void engine_tell_losses(struct engine *engine, uint64_t now_ns, bool closes);
+// For a caller that can't drive the engine for now: starts the requests that can't wait in the
+// `deputy`, a second engine for the same group and identity, which may be NULL. Their answers
+// change this engine, but run none of its callbacks. This may run during a callback too. Call it
+// before each round of the deputy, and close the deputy before this engine.
+struct engine_cover engine_cover(struct engine *engine, struct engine *deputy, uint64_t now_ns);
+bool engine_has_operations(const struct engine *engine);
+// As engine_next_timeout(), but UINT64_MAX if the engine renews no lease.
+uint64_t engine_next_timeout_of_holder(const struct engine *engine);
 uint32_t engine_lease_locks(const struct engine *engine, uint64_t lease); // held or kept
 // The time until the lease counts as lost. 0: it is lost, or the engine does not renew it.
 uint64_t engine_lease_remaining_ns(const struct engine *engine, uint64_t now_ns, uint64_t lease);

@@ -57,6 +57,16 @@ void engine_tell_losses(struct engine *engine, uint64_t now_ns, bool closes) {
     if (may_start(engine, now_ns)) lease_tell_losses(&engine->locks, closes);
 }
 
+struct engine_cover engine_cover(struct engine *engine, struct engine *deputy, uint64_t now_ns) {
+    if (!may_start(engine, now_ns)) return (struct engine_cover){NEVER};
+    return cover_run(&engine->locks,
+                     deputy && may_start(deputy, now_ns) ? &deputy->requests : NULL);
+}
+
+bool engine_has_operations(const struct engine *engine) {
+    return engine->requests.owned > 0;
+}
+
 uint32_t engine_lease_locks(const struct engine *engine, uint64_t lease) {
     return grant_count_of_lease(&engine->locks, lease);
 }

@@ -31,14 +31,14 @@ struct sleeper {           // a thread in background_await()
     pthread_cond_t woken;
 };
 
-// The threads of conclave_report_all_losses(). One of them is always outside on_lost, so that it
-// can report the next loss.
+// The threads that report losses behind a blocked callback, or while the program is away. They start
+// with the first loss. One of them is always outside on_lost, so that it can report the next loss.
 struct notifiers {
-    bool are_wanted;
+    bool have_work;   // the standby thread has found a loss
     bool closes;      // the handles are being closed
     uint32_t count;   // of `threads`
     uint32_t telling; // of them, report losses
-    uint32_t idle;    // of them, wait for the next callback
+    uint32_t idle;    // of them, wait for the next loss
     pthread_t threads[NOTIFIERS_MAX];
     pthread_cond_t woken;
     // Counts the rounds of the ring's thread, and the callbacks of tellers. Other callbacks don't
@@ -65,6 +65,11 @@ struct background {
     int wake_fd;
     uint64_t sleeps_until_ns; // 0: the thread is awake, or has been woken
     struct notifiers notifiers;
+    struct {
+        void (*run)(conclave_t *ring); // NULL: the thread does not exist
+        pthread_t thread;
+        pthread_cond_t woken;
+    } standby;
     struct background *next; // in `all`
 };
 
@@ -146,6 +151,14 @@ void background_lock_to_read(struct background *background) {
         atomic_store_explicit(&background->user, pthread_self(), memory_order_relaxed);
     }
     background->depth++;
+}
+
+OUT_OF_LINE bool background_is_locked(const struct background *background) {
+    return atomic_load(&background->user) == pthread_self();
+}
+
+OUT_OF_LINE bool background_is_own_thread(const struct background *background) {
+    return pthread_getspecific(driven) == background;
 }
 
 static void wake_thread(struct background *background) {
@@ -245,10 +258,12 @@ void background_return(struct background *background, uint32_t depth) {
     if (background->waiters > 0) background->waiters--; // a child process begins with none
 }
 
-uint32_t background_begin_callback(struct background *background) {
+static void alert_notifiers(struct background *background);
+
+uint32_t background_begin_callback(struct background *background, bool is_loss) {
     background->caller = pthread_self();
     if (background->teller != 0) background->notifiers.progress++;
-    if (background->notifiers.idle > 0) (void)pthread_cond_broadcast(&background->notifiers.woken);
+    if (is_loss) alert_notifiers(background);
     uint32_t depth = step_out(background);
     (void)pthread_mutex_unlock(&background->mutex);
     return depth;
@@ -281,6 +296,7 @@ void background_synchronize(void) {
 static void init_lock(struct background *background) {
     init_condition(&background->processed);
     init_condition(&background->notifiers.woken);
+    init_condition(&background->standby.woken);
     (void)pthread_mutex_init(&background->mutex, NULL);
 }
 
@@ -328,16 +344,27 @@ static void tell_losses(struct background *background) {
 
 static void *notify(void *context);
 
-// False: errno says why all notifiers may be inside on_lost.
-static bool keep_spare_notifier(struct background *background) {
+// If that fails, the standby thread tries again.
+static void keep_spare_notifier(struct background *background) {
     struct notifiers *notifiers = &background->notifiers;
-    if (notifiers->count > notifiers->telling) return true;
-    errno = EAGAIN;
-    if (notifiers->count == NOTIFIERS_MAX ||
-        !start_thread(&notifiers->threads[notifiers->count], notify, background))
-        return false;
-    notifiers->count++;
-    return true;
+    if (notifiers->count <= notifiers->telling && notifiers->count < NOTIFIERS_MAX &&
+        start_thread(&notifiers->threads[notifiers->count], notify, background))
+        notifiers->count++;
+}
+
+static bool may_notify(const struct background *background) {
+    return !background->stopping && !atomic_load(&background->ring->standby->has_loop);
+}
+
+static void alert_notifiers(struct background *background) {
+    if (!may_notify(background)) return;
+    keep_spare_notifier(background);
+    if (background->notifiers.idle > 0) (void)pthread_cond_broadcast(&background->notifiers.woken);
+}
+
+void background_tell_losses_soon(struct background *background) {
+    background->notifiers.have_work = true;
+    alert_notifiers(background);
 }
 
 static void *notify(void *context) {
@@ -351,13 +378,13 @@ static void *notify(void *context) {
         const struct timespec end = time_after(BACKGROUND_BLOCKED_NS);
         (void)pthread_cond_timedwait(&notifiers->woken, &background->mutex, &end);
         if (notifiers->progress != before || background->stopping) continue;
-        if (background->caller == 0) {
+        if ((background->caller == 0 && !notifiers->have_work) || !may_notify(background)) {
             notifiers->idle++;
             (void)pthread_cond_wait(&notifiers->woken, &background->mutex);
             notifiers->idle--;
         } else {
             notifiers->telling++;
-            (void)keep_spare_notifier(background); // the losses are reported without one, too
+            notifiers->have_work = false;
             tell_losses(background);
             notifiers->telling--;
         }
@@ -396,7 +423,6 @@ OUT_OF_LINE static bool start_again(struct background *background) {
     if (background->wake_fd < 0) background->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (background->wake_fd < 0) return false;
     if (background->running) return true;
-    if (background->notifiers.are_wanted && !keep_spare_notifier(background)) return false;
     return background->running = start_thread(&background->thread, background_drive, background);
 }
 
@@ -404,12 +430,38 @@ OUT_OF_LINE bool background_revive(struct background *background) {
     return (background->wake_fd >= 0 && background->running) || start_again(background);
 }
 
-enum conclave_status conclave_report_all_losses(conclave_t *handle) {
-    if (!handle->background) return CONCLAVE_BAD_REQUEST;
-    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    if (!keep_spare_notifier(handle->background)) return CONCLAVE_SYSTEM;
-    handle->background->notifiers.are_wanted = true;
-    return CONCLAVE_OK;
+static void *background_stand_by(void *context) {
+    struct background *background = context;
+    (void)pthread_setname_np(pthread_self(), "conclave-leases");
+    (void)pthread_mutex_lock(&background->mutex);
+    if (!background->stopping) background->standby.run(background->ring);
+    (void)pthread_mutex_unlock(&background->mutex);
+    return NULL;
+}
+
+bool background_start_standby(struct background *background, void (*run)(conclave_t *ring)) {
+    if (background->standby.run) return true;
+    background->standby.run = run;
+    if (start_thread(&background->standby.thread, background_stand_by, background)) return true;
+    background->standby.run = NULL;
+    return false;
+}
+
+bool background_standby_sleep(struct background *background, struct pollfd *polls, nfds_t count,
+                              uint64_t until_ns) {
+    if (count > 0) {
+        (void)pthread_mutex_unlock(&background->mutex);
+        (void)handle_sleep(polls, count, until_ns);
+        (void)pthread_mutex_lock(&background->mutex);
+    } else {
+        const struct timespec end = time_after(handle_sleep_ns(until_ns));
+        (void)pthread_cond_timedwait(&background->standby.woken, &background->mutex, &end);
+    }
+    return !background->stopping;
+}
+
+void background_wake_standby(struct background *background) {
+    (void)pthread_cond_signal(&background->standby.woken);
 }
 
 // ---------------------------------------------------------------- fork()
@@ -459,10 +511,11 @@ static void forget_other_threads(struct background *background) {
     background->awaited = NULL;
     background->notifiers.count = background->notifiers.telling = background->notifiers.idle = 0;
     background->teller = 0;
+    background->standby.run = NULL;
     atomic_store(&background->in_fork, false);
     conclave_t *handle = background->ring;
     do {
-        handle_drop_blocking(handle, 0);
+        if (handle->background) handle_drop_blocking(handle, 0);
         if (is_reserved(background)) handle->calling_back = false;
     } while ((handle = handle->next) != background->ring);
     if (is_reserved(background)) background->caller = 0;
@@ -492,23 +545,29 @@ static void assign(conclave_t *ring, struct background *background) {
     } while (each != ring);
 }
 
-enum conclave_status background_start(conclave_t *ring, char *error) {
+struct background *background_open(conclave_t *ring) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     (void)pthread_once(&once, set_up);
     errno = setup_error;
     struct background *background = setup_error ? NULL : calloc(1, sizeof *background);
+    if (!background) return NULL;
+    background->ring = ring;
+    background->wake_fd = -1;
+    init_lock(background);
+    (void)pthread_mutex_lock(&all_mutex);
+    background->next = all;
+    all = background;
+    (void)pthread_mutex_unlock(&all_mutex);
+    return background;
+}
+
+enum conclave_status background_start(conclave_t *ring, char *error) {
+    struct background *background = ring->standby->lock = background_open(ring);
     if (background) {
-        background->ring = ring;
-        background->wake_fd = -1;
-        init_lock(background);
         assign(ring, background);
-        (void)pthread_mutex_lock(&all_mutex);
-        background->next = all;
-        all = background;
         background_lock(background); // or the thread would find `running` false, and start another
         bool started = background_revive(background);
         background_unlock(background);
-        (void)pthread_mutex_unlock(&all_mutex);
         if (started) return CONCLAVE_OK;
     }
     (void)snprintf(error, CONCLAVE_ERROR_BYTES, "Cannot start the background thread: %s.",
@@ -530,8 +589,7 @@ bool background_tells_close(const struct background *background) {
 bool background_stop(struct background *background) {
     if (!take_mutex(background)) return false;
     bool in_use = is_in_use(background);
-    bool tells = background->notifiers.are_wanted && background->caller != pthread_self() &&
-                 !pthread_getspecific(driven);
+    bool tells = background->caller != pthread_self() && !pthread_getspecific(driven);
     background->notifiers.closes |= tells;
     if (tells) tell_losses(background); // the callback may be waiting for that
     if (!in_use && is_reserved(background)) wait_for_callback(background);
@@ -539,8 +597,10 @@ bool background_stop(struct background *background) {
     background->stopping = !in_use;
     if (background->running && !in_use) wake_thread(background);
     (void)pthread_cond_broadcast(&background->notifiers.woken);
+    background_wake_standby(background);
     (void)pthread_mutex_unlock(&background->mutex);
     if (in_use) return false;
+    if (background->standby.run) (void)pthread_join(background->standby.thread, NULL);
     if (background->running) (void)pthread_join(background->thread, NULL);
     for (uint32_t i = 0; i < background->notifiers.count; i++)
         (void)pthread_join(background->notifiers.threads[i], NULL);
@@ -553,6 +613,7 @@ bool background_stop(struct background *background) {
     if (background->wake_fd >= 0) (void)close(background->wake_fd);
     (void)pthread_cond_destroy(&background->processed);
     (void)pthread_cond_destroy(&background->notifiers.woken);
+    (void)pthread_cond_destroy(&background->standby.woken);
     (void)pthread_mutex_destroy(&background->mutex);
     free(background);
     return true;

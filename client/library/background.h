@@ -12,20 +12,26 @@
 //
 //   - If callbacks of several rings wait for each other in a circle, one of them goes ahead.
 //   - fork() takes all mutexes, but waits only a moment for callbacks. In the child they never end.
-//   - After conclave_report_all_losses(), another thread reports losses as if the blocked callback
-//     did so. That callback can't change the handles or return meanwhile.
+//   - Another thread, a *notifier*, reports losses as if the blocked callback did so. That callback
+//     can't change the handles or return meanwhile.
+//   - The standby thread (standby.h) renews leases.
+//
+// A ring without `background` gets such a lock too, with its first lease, but no thread to drive it.
 #ifndef CONCLAVE_CLIENT_BACKGROUND_H
 #define CONCLAVE_CLIENT_BACKGROUND_H
 
+#include <poll.h>
 #include <pthread.h>
 
 #include "conclave.h"
 
 struct background;
 
+// Only the lock. NULL: errno says why.
+struct background *background_open(conclave_t *ring);
 // Sets `background` in all handles of the ring. CONCLAVE_OK, or CONCLAVE_SYSTEM with a sentence.
 enum conclave_status background_start(conclave_t *ring, char *error);
-// Waits for the thread, and clears `background` in all handles. False: the handles are in use by a call
+// Waits for all threads, and clears `background` in all handles. False: the handles are in use by a call
 // or callback that may never return, so they can't be freed. The thread goes on.
 bool background_stop(struct background *background);
 // True: background_stop() has begun to tell the program that all its leases and grants are lost.
@@ -35,6 +41,8 @@ bool background_tells_close(const struct background *background);
 void background_lock(struct background *background);
 // The same for a call that changes nothing, and so need not wait for the end of a callback.
 void background_lock_to_read(struct background *background);
+bool background_is_locked(const struct background *background); // by this thread
+bool background_is_own_thread(const struct background *background);
 // Also wakes the background thread if a handle now needs it earlier.
 void background_unlock(struct background *background);
 void background_unlock_all(struct background *background); // however often this thread has taken it
@@ -52,8 +60,18 @@ uint32_t background_leave(struct background *background);
 void background_return(struct background *background, uint32_t depth);
 
 // With the lock: call these around a callback. Pass the result of the first as `depth`.
-uint32_t background_begin_callback(struct background *background);
+uint32_t background_begin_callback(struct background *background, bool is_loss);
 void background_end_callback(struct background *background, uint32_t depth);
+
+// Starts the standby thread, unless it runs. `run` has the mutex. False: errno says why not.
+bool background_start_standby(struct background *background, void (*run)(conclave_t *ring));
+// For `run`: frees the mutex until this time, or until one of the descriptors is readable. Without
+// descriptors, background_wake_standby() also ends the sleep. False: `run` must return.
+bool background_standby_sleep(struct background *background, struct pollfd *polls, nfds_t count,
+                              uint64_t until_ns);
+void background_wake_standby(struct background *background);     // with the mutex
+void background_tell_losses_soon(struct background *background); // the same
+
 // Waits until each thread that now runs code of the library under such a lock has left that code.
 void background_synchronize(void);
 

@@ -173,7 +173,7 @@ enum conclave_status conclave_lease_open(conclave_t *handle,
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     struct blocking_waiter waiter = {0};
     // A lease that was lost while the program was busy frees its slot first.
-    if (!handle_calls_back(handle)) conclave_process(handle);
+    if (!handle_calls_back(handle)) handle_process(handle);
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_open_start, handle, options);
     return store_if_ok(status, lease, waiter.result.lease);
 }

@@ -31,6 +31,7 @@ static bool is_offered(enum conclave_operation operation) {
     case CONCLAVE_OP_LEASE_KEEPALIVE_MANY:
     case CONCLAVE_OP_FORGET:
     case CONCLAVE_OP_RAISE:
+    case CONCLAVE_OP_CACHE:
     case CONCLAVE_OP_LEASE_TTL:
     case CONCLAVE_OP_HOLDERS:
     case CONCLAVE_OP_QUEUE:
@@ -48,6 +49,7 @@ static bool is_offered(enum conclave_operation operation) {
     case CONCLAVE_OP_NODE_SETTINGS:
     case CONCLAVE_OP_NODE_REPORT:
     case CONCLAVE_OP_NODE_WAITS:
+    case CONCLAVE_OP_NODE_INIT:
     case CONCLAVE_OP_NODE_CARD:
         return true;
     }

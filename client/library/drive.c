@@ -80,7 +80,13 @@ static bool can_seal(const conclave_t *handle) {
     return handle->sealing && !handle->shares_transport && !atomic_load(&handle_openssl_is_gone);
 }
 
+static void note_loop(const conclave_t *handle) {
+    if (!handle->background)
+        atomic_store_explicit(&handle->standby->has_loop, true, memory_order_relaxed);
+}
+
 int conclave_fd(const conclave_t *handle) {
+    note_loop(handle);
     return handle->background ? -1 : handle->transport->fd;
 }
 
@@ -114,16 +120,19 @@ static uint64_t due_ns(const conclave_t *handle) {
                    can_seal(handle) ? sealing_due_ns(handle->sealing) : UINT64_MAX);
 }
 
-// How long to sleep in order to be awake at this time.
-static uint64_t sleep_ns(uint64_t time_ns) {
+uint64_t handle_sleep_ns(uint64_t time_ns) {
     uint64_t now_ns = time_ns != 0 ? handle_now_ns() : 0;
     return time_ns > now_ns ? min_u64(clock_safe_wait_ns(time_ns - now_ns), SLEEP_NS_MAX) : 0;
 }
 
 int conclave_timeout_ms(const conclave_t *handle) {
-    uint64_t time_ns = handle->background ? UINT64_MAX : due_ns(handle);
+    if (handle->background) return -1;
+    note_loop(handle);
+    HANDLE_READ(handle);
+    uint64_t time_ns = due_ns(handle);
     if (time_ns == UINT64_MAX) return -1;
-    return (int)((sleep_ns(time_ns) + MS_NS - 1) / MS_NS); // rounded up, or the caller would spin
+    return (int)((handle_sleep_ns(time_ns) + MS_NS - 1) /
+                 MS_NS); // rounded up, or the caller would spin
 }
 
 // Ends the open operations, so that nothing is renewed, and threads that wait for them return.
@@ -136,6 +145,12 @@ static void drive_finish_closing(conclave_t *handle) {
     handle->closed = true;
     engine_close(handle->engine);
     handle->calling_back = false;
+}
+
+// A timeout in the past means at once.
+static void note_holder_due(conclave_t *handle, uint64_t now_ns) {
+    uint64_t time_ns = max_u64(engine_next_timeout_of_holder(handle->engine), now_ns);
+    atomic_store_explicit(&handle->holder_due_ns, time_ns, memory_order_relaxed);
 }
 
 static void process(conclave_t *handle) {
@@ -159,9 +174,10 @@ static void process(conclave_t *handle) {
         handle_check_quorum(handle);
     handle->calling_back = false;
     conclave_batch_end(handle);
+    if (handle->standby->lock) note_holder_due(handle, now_ns);
 }
 
-void conclave_process(conclave_t *handle) {
+void handle_process(conclave_t *handle) {
     if (!handle->background && can_be_cancelled(handle) && handle->user != pthread_self())
         pthread_testcancel();
     if (handle->background)
@@ -170,12 +186,18 @@ void conclave_process(conclave_t *handle) {
         process(handle);
 }
 
+void conclave_process(conclave_t *handle) {
+    note_loop(handle);
+    handle_process(handle);
+}
+
 // ---------------------------------------------------------------- rings of handles
 
 void handle_join(conclave_t *handle, conclave_t *other) {
     if (handle == other) return;
     handle->next = other->next;
     other->next = handle;
+    handle->standby = other->standby;
 }
 
 bool handle_calls_back(const conclave_t *handle) {
@@ -216,36 +238,43 @@ nfds_t handle_ring_polls(conclave_t *handle, struct pollfd polls[HANDLE_POLLS_MA
     } while (each != handle);
     if (!has_had_lease || until_ns == 0) return count;
     uint64_t now_ns = alarm_now_ns();
-    int fd = alarm_set(&handle->alarm, now_ns, sleep_ns(until_ns));
+    int fd = alarm_set(&handle->alarm, now_ns, handle_sleep_ns(until_ns));
     polls[count] = (struct pollfd){.fd = fd, .events = POLLIN};
     return count + 1;
 }
 
 bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns) {
-    const struct timespec time = clock_timespec(sleep_ns(until_ns));
+    const struct timespec time = clock_timespec(handle_sleep_ns(until_ns));
     return ppoll(polls, count, &time, NULL) >= 0 || errno != EINTR;
 }
 
 static void drive_on_cancelled(void *context) {
-    conclave_t *handle = context;
+    const struct handle_absence *absence = context;
+    conclave_t *handle = absence->handle;
+    if (absence->lock) handle_step_in(*absence);
     handle_drop_blocking(handle, pthread_self());
     handle_give_up(handle, true);
-    if (handle->background)
-        background_unlock_all(handle->background);
+    if (handle->background || standby_is_locked(handle->standby))
+        background_unlock_all(handle->standby->lock);
     else
-        atomic_store_explicit(&handle->user, 0, memory_order_release);
+        standby_set_depth(handle->standby, 0);
+    atomic_store_explicit(&handle->user, 0, memory_order_release);
 }
 
 // Like handle_sleep() for the whole ring; with until_ns 0 it only acts on a cancellation.
 static bool sleep_or_cancel(conclave_t *handle, uint64_t until_ns) {
     struct pollfd polls[HANDLE_POLLS_MAX];
+    const nfds_t count = until_ns != 0 ? handle_ring_polls(handle, polls, until_ns) : 0;
+    struct handle_absence absence = {handle};
+    if (until_ns != 0 && standby_is_locked(handle->standby)) absence = handle_step_out(handle);
     volatile bool uninterrupted = true; // pthread_cleanup_push() is a setjmp()
-    pthread_cleanup_push(drive_on_cancelled, handle);
+    pthread_cleanup_push(drive_on_cancelled, &absence);
     if (until_ns == 0)
         pthread_testcancel();
     else
-        uninterrupted = handle_sleep(polls, handle_ring_polls(handle, polls, until_ns), until_ns);
+        uninterrupted = handle_sleep(polls, count, until_ns);
     pthread_cleanup_pop(0);
+    if (absence.lock) handle_step_in(absence);
     return uninterrupted;
 }
 
@@ -303,9 +332,10 @@ void conclave_pump(conclave_t *handle, uint32_t wait_ms) {
     pthread_testcancel();
     if (handle->background) {
         conclave_batch_end(handle);
-        while (handle_now_ns() < end_ns && sleep_for(sleep_ns(end_ns))) continue;
+        while (handle_now_ns() < end_ns && sleep_for(handle_sleep_ns(end_ns))) continue;
         return;
     }
+    note_loop(handle);
     HANDLE_USE(handle);
     handle_process_ring(handle);
     for (uint64_t now_ns; (now_ns = handle_now_ns()) < end_ns;) {

@@ -16,7 +16,7 @@ enum conclave_status handle_open_for(const conclave_t *own, const struct handsha
                                      const struct conclave_options *options, conclave_t **result,
                                      char *error);
 
-// Only for a handle without `background`. Call handle_flush() after you have started something.
+// Only for a handle that is `polled`. Call handle_flush() after you have started something.
 struct engine *handle_engine(const conclave_t *handle);
 bool handle_is_secure(const conclave_t *handle); // the handle has credentials
 // When the result of its handshake expires, at the latest with its credentials. UINT64_MAX: none.

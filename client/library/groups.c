@@ -31,7 +31,7 @@ uint32_t conclave_group_of_bytes(const void *name, size_t length, uint32_t group
 static enum conclave_status wait_for_groups(conclave_t *handle, uint64_t timeout_ms, char *error) {
     uint64_t end_ns = handle_now_ns() + timeout_ms * MS_NS;
     engine_learn_cluster(handle->engine);
-    conclave_process(handle);
+    handle_process(handle);
     for (uint64_t now_ns; conclave_groups(handle) == 0;
          (void)handle_round(handle, end_ns - now_ns)) {
         now_ns = handle_now_ns();

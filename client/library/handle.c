@@ -43,7 +43,7 @@ static void handle_tell_lost(void *context, conclave_lost_fn lost, void *lost_co
                              uint64_t lease, enum wire_status_code reason) {
     conclave_t *handle = context;
     if (handle->closing) return;
-    HANDLE_CALLBACK(handle);
+    HANDLE_CALLBACK_OF(handle, true);
     lost(lost_context, lease, (enum conclave_status)reason);
 }
 
@@ -51,7 +51,7 @@ static void tell_user(void *context, const struct engine_user *user, uint64_t ho
                       enum wire_status_code reason) {
     const struct conclave_grant grant = {context, hold, token};
     if (grant.handle->closing) return;
-    HANDLE_CALLBACK(grant.handle);
+    HANDLE_CALLBACK_OF(grant.handle, reason != WIRE_WANTED);
     if (reason == WIRE_WANTED)
         user->on_wanted(user->context, &grant);
     else if (user->on_lost)
@@ -86,7 +86,7 @@ struct opening {
 static bool convert_options(conclave_t *handle, const struct opening *opening,
                             const struct conclave_options *from, struct engine_options *to,
                             char *error) {
-    if (!SIZED_FITS(from) || from->reserved != 0) return handle_set_error(error, SIZED_REFUSAL);
+    if (!SIZED_FITS(from)) return handle_set_error(error, SIZED_REFUSAL);
     if (from->timeout_ms > CONCLAVE_TTL_MS_MAX) {
         return handle_set_error(error, "The timeout is too long: use at most 24 hours.");
     }
@@ -113,6 +113,7 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .tell_lost = handle_tell_lost,
         .tell_user = tell_user,
         .note_lease = from->revoke_on_exit ? revoker_note_lease : NULL,
+        .note_opened = standby_note_opened,
         .read_watchdog = read_watchdog,
         .context = handle,
         .allocate = malloc,
@@ -191,10 +192,9 @@ static enum conclave_status create_engine(conclave_t *handle, struct engine_opti
 }
 
 enum conclave_status handle_start_background(conclave_t *handle, char *error) {
-    if (handle->transport->fd >= 0) return background_start(handle, error);
-    (void)handle_set_error(error,
-                           "A handle on a DPDK port cannot have a background thread: drive it with "
-                           "conclave_process().");
+    if (!handle->is_polled) return background_start(handle, error);
+    (void)handle_set_error(error, "A handle that is `polled`, or on a DPDK port, cannot have a "
+                                  "background thread: drive it with conclave_process().");
     return CONCLAVE_BAD_REQUEST;
 }
 
@@ -275,6 +275,9 @@ static enum conclave_status open_handle(const struct opening *opening,
         return CONCLAVE_SYSTEM;
     }
     handle->next = handle;
+    handle->standby = &handle->own_standby;
+    handle->holder_due_ns = UINT64_MAX;
+    handle->accepts_open = options->accept_open;
     if (opening->own) handle->voters = opening->own->voters;
     handle->on_notice = options->on_notice;
     handle->on_taken = options->on_taken;
@@ -286,6 +289,7 @@ static enum conclave_status open_handle(const struct opening *opening,
     } else {
         errno = handle->endpoints.unresolved ? EHOSTUNREACH : EINVAL;
     }
+    if (status == CONCLAVE_OK) handle->is_polled = options->polled || handle->transport->fd < 0;
     if (status == CONCLAVE_OK && handle->endpoints.may_use_ipv6 && handle->transport->ops->use_ipv6)
         handle->transport->ops->use_ipv6(handle->transport);
     if (status == CONCLAVE_OK)
@@ -348,10 +352,22 @@ void handle_end_work(conclave_t *handle) {
     handle->calling_back = false;
 }
 
+// background_stop() has done this already, unless the handle has no lock.
+static void tell_closed(conclave_t *handle) {
+    if (!owner_is_here(&handle->owner) || !handle->has_had_lease) return;
+    handle->calling_back = true;
+    engine_tell_losses(handle->engine, handle_now_ns(), true);
+    handle->calling_back = false;
+}
+
+enum conclave_status conclave_report_all_losses(conclave_t *handle) {
+    return CONCLAVE_OK;
+}
+
 void conclave_close(conclave_t *handle) {
     if (!handle) return;
     POSTPONE_CANCEL();
-    if (handle->background ? !background_stop(handle->background) : handle_calls_back(handle)) {
+    if (!standby_stop(handle)) {
         atomic_store(&handle->abandoned, true);
         return;
     }
@@ -359,7 +375,10 @@ void conclave_close(conclave_t *handle) {
     while (before->next != handle) before = before->next;
     before->next = handle->next;
     handle->next = handle;
-    if (handle->engine && !handle->closed) handle_give_back_all(handle);
+    if (handle->engine && !handle->closed) {
+        tell_closed(handle);
+        handle_give_back_all(handle);
+    }
     handle_end_work(handle);
     revoker_close(handle->revoker);
     if (handle->sealing) sealing_close(handle->sealing, atomic_load(&handle_openssl_is_gone));

@@ -21,6 +21,7 @@
 #include "gateway_api.h"
 #include "sealing.h"
 #include "sized.h"
+#include "standby.h"
 #include "transport.h"
 #include "voters.h"
 #include "yielding.h"
@@ -68,12 +69,13 @@ struct handle_watch {
     uint64_t id;      // as the engine calls it; 0: this slot is free
     void (*on_event)(void *context, const struct conclave_event *event);
     void (*on_end)(void *context, enum conclave_status status, uint64_t revision);
+    void (*on_quorum)(void *context, bool has_answered); // after each check; or NULL
     void *context;
     bool queued;          // the watch's events go to the queue
     bool held_back;       // paused by an agent (conclave/agent.h), whose program lags
     bool of_keys;         // key_watch.c has opened the watch, and chosen its id
     bool requires_quorum; // the watch ends if the cluster loses its quorum
-    bool awaits_quorum;   // requires_quorum was set when the open check began
+    bool awaits_quorum;   // requires_quorum or on_quorum was set when the open check began
 };
 
 struct conclave {
@@ -85,6 +87,7 @@ struct conclave {
     struct voter_list voters;      // count 0: the cluster runs Raft
     struct sealing *sealing;       // encrypts frames. NULL: the handle has no credentials
     struct background *background; // NULL: the program drives the handle
+    struct standby *standby;       // the own_standby of one handle of the ring
     struct revoker *revoker;       // revokes our leases after our exit. NULL: no revoke_on_exit
     _Atomic pthread_t user;        // without `background`: the thread that is in a call; 0: none
     atomic_bool contested;         // a second thread has been refused
@@ -96,6 +99,8 @@ struct conclave {
     atomic_bool has_kept; // an acquire has had keep_ms, so locks may outlast their release
     bool closing; // conclave_close() gives back locks, and callbacks hear only CONCLAVE_CLOSED
     bool closed;
+    bool is_polled;            // by its options, or because it is on a DPDK port
+    bool accepts_open;         // as in the options
     struct handle_owner owner; // the process that uses this handle
     bool shares_transport;     // the transport still belongs to the parent process: don't use it
     bool calling_back;         // inside conclave_process(), which sends at its end
@@ -110,9 +115,10 @@ struct conclave {
     struct handle_call *free_calls;
     char *tasks; // engine_task_bytes() for each call
     uint64_t timeout_ns;
-    uint64_t processed_ns;         // when the last round began
-    uint64_t start_ns, start_tick; // a cached clock reading, and the coarse clock then
-    uint64_t polls_until_ns;       // until then, rounds poll instead of sleeping
+    uint64_t processed_ns;          // when the last round began
+    _Atomic uint64_t holder_due_ns; // engine_next_timeout_of_holder() after that round
+    uint64_t start_ns, start_tick;  // a cached clock reading, and the coarse clock then
+    uint64_t polls_until_ns;        // until then, rounds poll instead of sleeping
     struct yielding yielding;
     bool has_had_lease; // only then is a sleep worth the descriptor of an alarm
     struct alarm alarm; // for the sleeps of the whole ring
@@ -132,6 +138,8 @@ struct conclave {
     void *context;                      // for both
     uint64_t guarded_token;             // of the `conclave lock` or `elect` that runs us; or 0
     struct conclave_result lock_result; // reused for successful acquires and releases, for speed
+    struct standby own_standby;
+    conclave_t *deputy; // of the standby thread; or NULL
     struct handle_endpoints endpoints;
     char user_name[HANDLE_USER_BYTES];
 };
@@ -142,24 +150,54 @@ struct handle_guard {
     bool refused;
     _Atomic pthread_t *user; // the field to clear at the release; or NULL
     struct background *background;
+    struct standby *standby; // whose biased lock was taken; or NULL
 };
 static inline struct handle_guard handle_guard_take(conclave_t *handle) {
+    struct standby *standby = handle->standby;
     if (handle->background) {
         background_lock(handle->background);
         (void)background_revive(handle->background);
         return (struct handle_guard){.background = handle->background};
     }
+    if (standby_is_shared(standby) && background_is_own_thread(standby->lock)) { // in on_lost
+        background_lock(standby->lock);
+        return (struct handle_guard){.background = standby->lock};
+    }
     pthread_t self = pthread_self(), none = 0;
-    if (atomic_load_explicit(&handle->user, memory_order_relaxed) == self)
-        return (struct handle_guard){0};
-    if (atomic_compare_exchange_strong(&handle->user, &none, self))
-        return (struct handle_guard){.user = &handle->user};
-    atomic_store(&handle->contested, true);
-    return (struct handle_guard){.refused = true};
+    bool is_nested = atomic_load_explicit(&handle->user, memory_order_relaxed) == self;
+    if (!is_nested && !atomic_compare_exchange_strong(&handle->user, &none, self)) {
+        atomic_store(&handle->contested, true);
+        return (struct handle_guard){.refused = true};
+    }
+    standby_enter(standby);
+    return (struct handle_guard){.user = is_nested ? NULL : &handle->user, .standby = standby};
 }
 static inline void handle_guard_release(const struct handle_guard *guard) {
+    if (guard->standby) standby_leave(guard->standby);
     if (guard->user) atomic_store_explicit(guard->user, 0, memory_order_release);
     if (guard->background) background_unlock(guard->background);
+}
+
+struct handle_reader { // one of the two is NULL
+    atomic_bool *is_reading;
+    struct background *lock;
+};
+static inline struct handle_reader handle_begin_reading(const conclave_t *handle) {
+    struct standby *standby = handle->standby;
+    if (!handle->background) {
+        atomic_store_explicit(&standby->is_reading, true, memory_order_relaxed);
+        atomic_signal_fence(memory_order_seq_cst); // as in standby_try_enter()
+        if (!standby_is_shared(standby)) return (struct handle_reader){&standby->is_reading};
+        atomic_store_explicit(&standby->is_reading, false, memory_order_release);
+    }
+    background_lock_to_read(standby->lock);
+    return (struct handle_reader){.lock = standby->lock};
+}
+static inline void handle_end_reading(const struct handle_reader *reader) {
+    if (reader->lock)
+        background_unlock(reader->lock);
+    else
+        atomic_store_explicit(reader->is_reading, false, memory_order_release);
 }
 // This thread has the handle until the end of the block. If another thread has the handle, the
 // enclosing function returns the second argument.
@@ -168,9 +206,8 @@ static inline void handle_guard_release(const struct handle_guard *guard) {
         handle_guard_take(handle);                                                                 \
     if (guard.refused) return __VA_ARGS__
 #define HANDLE_READ(handle)                                                                        \
-    __attribute__((cleanup(handle_guard_release))) struct handle_guard guard = {                   \
-        .background = (handle)->background};                                                       \
-    if (guard.background) background_lock_to_read(guard.background)
+    __attribute__((cleanup(handle_end_reading), unused)) struct handle_reader reader =             \
+        handle_begin_reading(handle)
 
 // ---- queue.c: the completion queue of conclave/queue.h
 // The queue's callbacks get only the program's context. So HANDLE_CALLBACK() leaves a queue_filler
@@ -205,19 +242,49 @@ bool queue_withdraw(conclave_queue_t *queue, const conclave_t *handle, const voi
 
 // ---- callbacks: the library calls them only in a block with HANDLE_CALLBACK()
 struct handle_callback {
-    struct background *background;
+    struct background *lock; // NULL: the thread had only the biased lock
+    struct standby *standby;
     uint32_t depth;
     struct queue_filler filler;
 };
+static inline void handle_begin_callback(struct handle_callback *callback, bool is_loss) {
+    if (callback->filler.queue) queue_begin_filling(&callback->filler);
+    if (!callback->lock && standby_is_locked(callback->standby))
+        callback->lock = callback->standby->lock;
+    callback->depth = callback->lock ? background_begin_callback(callback->lock, is_loss)
+                                     : standby_step_out(callback->standby);
+}
 static inline void handle_end_callback(struct handle_callback *callback) {
     if (callback->filler.queue) queue_end_filling(&callback->filler);
-    if (callback->background) background_end_callback(callback->background, callback->depth);
+    if (callback->lock)
+        background_end_callback(callback->lock, callback->depth);
+    else
+        standby_step_in(callback->standby, callback->depth);
 }
-#define HANDLE_CALLBACK(handle)                                                                    \
+#define HANDLE_CALLBACK_OF(handle, is_loss)                                                        \
     __attribute__((cleanup(handle_end_callback))) struct handle_callback callback = {              \
-        .background = (handle)->background, .filler = {(handle)->queue, (handle)}};                \
-    if (callback.filler.queue) queue_begin_filling(&callback.filler);                              \
-    if (callback.background) callback.depth = background_begin_callback(callback.background)
+        (handle)->background, (handle)->standby, .filler = {(handle)->queue, (handle)}};           \
+    handle_begin_callback(&callback, is_loss)
+#define HANDLE_CALLBACK(handle) HANDLE_CALLBACK_OF(handle, false)
+
+// Call these around a sleep, or code of the program that is no callback.
+struct handle_absence {
+    conclave_t *handle;
+    struct background *lock; // as in handle_callback
+    uint32_t depth;
+};
+static inline struct handle_absence handle_step_out(conclave_t *handle) {
+    struct standby *standby = handle->standby;
+    if (handle->background || standby_is_locked(standby))
+        return (struct handle_absence){handle, standby->lock, background_leave(standby->lock)};
+    return (struct handle_absence){handle, NULL, standby_step_out(standby)};
+}
+static inline void handle_step_in(struct handle_absence absence) {
+    if (absence.lock)
+        background_return(absence.lock, absence.depth);
+    else
+        standby_step_in(absence.handle->standby, absence.depth);
+}
 
 // The program exits, and OpenSSL has cleaned up. Handles with credentials are silent from then on.
 __attribute__((visibility("hidden"))) extern atomic_bool handle_openssl_is_gone;
@@ -261,11 +328,13 @@ static inline void handle_wake(const conclave_t *handle, pthread_t waiter) {
 }
 // Blocking calls notice conclave_interrupt() and pthread_cancel() after this time at the latest.
 #define HANDLE_ROUND_NS (100 * MS_NS)
+void handle_process(conclave_t *handle); // conclave_process() for the library's own calls
 // The steps of handle_round(). A time of 0 means at once, and UINT64_MAX never.
 uint64_t handle_ring_due_ns(const conclave_t *handle);
 #define HANDLE_POLLS_MAX (CONCLAVE_GROUPS_MAX + 1)
 nfds_t handle_ring_polls(conclave_t *handle, struct pollfd polls[HANDLE_POLLS_MAX],
                          uint64_t until_ns);
+uint64_t handle_sleep_ns(uint64_t time_ns); // how long to sleep in order to be awake then
 bool handle_sleep(struct pollfd *polls, nfds_t count, uint64_t until_ns); // false: a signal came
 void handle_process_ring(conclave_t *handle);
 
@@ -437,6 +506,8 @@ void handle_close_watch(struct handle_watch *watch);                           /
 // The texts of the event need no zero after them, unless the value is large.
 void handle_tell_event(struct handle_watch *watch, struct conclave_event event);
 void handle_check_quorum(conclave_t *handle); // in a round, if quorum_check_ns has come
+// The watch gets the result of each such check.
+void handle_tell_quorum(conclave_t *handle, uint64_t id, void (*on_quorum)(void *, bool));
 bool handle_watch_is_paused(const struct handle_watch *watch);
 // Reports the end, and frees the watch's slot.
 void handle_end_watch(struct handle_watch *watch, enum wire_status_code status, uint64_t revision);

@@ -6,7 +6,7 @@
     static_assert(sizeof(struct type) ==                                                           \
                       offsetof(struct type, field) + sizeof((struct type *)0)->field,              \
                   "no padding at the end")
-ENDS_WITH(conclave_write_options, tag);
+ENDS_WITH(conclave_write_options, revision);
 ENDS_WITH(conclave_list_options, flags);
 ENDS_WITH(conclave_keys_watch_options, reserved);
 
@@ -105,8 +105,9 @@ static const char *key_calls_check_options(const struct conclave_write_options *
         return "`lease`, `ttl_ms`, `how` and `tag` are only for a put.";
     if ((uint32_t)options->how > CONCLAVE_PUT_SEQUENTIAL) return "`how` is unknown.";
     if (options->tag > CONCLAVE_TAG_MAX) return "`tag` must be at most 15.";
-    if (options->how == CONCLAVE_PUT_CREATE && options->version)
-        return "CONCLAVE_PUT_CREATE and `version` contradict each other.";
+    if (options->revision && options->version) return "Compare either `revision` or `version`.";
+    if (options->how == CONCLAVE_PUT_CREATE && (options->revision || options->version))
+        return "CONCLAVE_PUT_CREATE contradicts `revision` and `version`.";
     return NULL;
 }
 
@@ -118,10 +119,10 @@ static enum conclave_status start_as_transaction(conclave_t *handle, struct conc
     for (; count < options->fence_count; count++) steps[count] = options->fences[count];
     if (options->grant)
         steps[count++] = (struct conclave_step){CONCLAVE_IF_GRANT, .grant = options->grant};
-    if (options->version)
-        steps[count++] =
-            (struct conclave_step){CONCLAVE_IF_VERSION, .name = action.name,
-                                   .name_length = action.name_length, .version = options->version};
+    if (options->revision || options->version)
+        steps[count++] = (struct conclave_step){
+            options->revision ? CONCLAVE_IF_MODIFIED : CONCLAVE_IF_VERSION, .name = action.name,
+            .name_length = action.name_length, .revision = options->revision ?: options->version};
     action.how = (uint8_t)options->how;
     action.tag = (uint8_t)options->tag;
     action.lease = options->lease;
@@ -142,7 +143,8 @@ static enum conclave_status start_write(conclave_t *handle, const struct conclav
         return CONCLAVE_BAD_REQUEST;
     bool is_large = action->value_length > CONCLAVE_VALUE_MAX;
     if (is_large && options->how == CONCLAVE_PUT_SEQUENTIAL) return CONCLAVE_TOO_LARGE;
-    if (is_large || options->grant || options->fence_count || options->ttl_ms || options->tag)
+    if (is_large || options->revision || options->grant || options->fence_count ||
+        options->ttl_ms || options->tag)
         return start_as_transaction(handle, *action, options, done, context);
     const struct engine_call call = {
         .op = action->kind == CONCLAVE_DO_PUT ? WIRE_OP_PUT : WIRE_OP_DELETE,

@@ -1,5 +1,5 @@
 // Leases: single requests, and leases that the library renews.
-#include "handle.h"
+#include "blocking.h"
 
 enum conclave_status conclave_lease_grant_with_start(conclave_t *handle,
                                                      const struct conclave_lease_options *options,
@@ -53,6 +53,10 @@ static enum conclave_status start_keeping(conclave_t *handle,
     char error[CONCLAVE_ERROR_BYTES];
     if (handle->revoker && keep->lease == 0 && revoker_start(handle, error) != CONCLAVE_OK)
         return CONCLAVE_SYSTEM;
+    if (!standby_start(handle))
+        return blocking_explain(CONCLAVE_SYSTEM,
+                                "Cannot start the thread that renews leases: raise the limit of "
+                                "threads, or set the option `polled` and drive the handle.");
     struct handle_target target;
     if (!handle_take_call(handle, done, context, &target)) return CONCLAVE_LIMIT;
     handle->has_had_lease = true;

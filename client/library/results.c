@@ -479,7 +479,8 @@ OUT_OF_LINE static void tell_anything(void *context, const struct engine_result 
 // Would handle_report() only free the call and run its callback?
 static bool is_reported_directly(const struct handle_call *call) {
     const conclave_t *handle = call->handle;
-    return !call->abandoned && !handle->closing && !handle->queue && !handle->background;
+    return !call->abandoned && !handle->closing && !handle->queue && !handle->background &&
+           !standby_is_shared(handle->standby);
 }
 
 // The success of an acquire or a release has only a few numbers. Zeroing all other fields would
@@ -500,6 +501,9 @@ void handle_tell(void *context, const struct engine_result *from) {
     result->index = from->index;
     result->round_trip_us = from->round_trip_ns / US_NS;
     conclave_done_fn done = call->done;
+    struct standby *standby = call->handle->standby;
     handle_free_call(call);
+    uint32_t depth = standby_step_out(standby);
     done(call->context, result);
+    standby_step_in(standby, depth);
 }

@@ -64,6 +64,10 @@ static bool is_own_path(const char *path) {
     return access(path, F_OK) != 0; // the name of a kept text
 }
 
+const char *sealing_path(const struct sealing *sealing) {
+    return sealing->path;
+}
+
 const char *sealing_share_credentials(const struct sealing *sealing, int copy) {
     if (!is_own_path(sealing->path)) return sealing->path;
     char text[KEY_TEXT_BYTES], error[256];

@@ -37,6 +37,7 @@ bool sealing_unshare(struct sealing *sealing);
 // Tells the nodes that the channels end. The caller flushes the transport.
 void sealing_leave(struct sealing *sealing, uint64_t now_ns);
 
+const char *sealing_path(const struct sealing *sealing); // for another handle of this process
 // For another process: returns the path of the credentials. NULL: only this process can read them,
 // as from a pipe, so the function has written their text to the descriptor `copy`.
 const char *sealing_share_credentials(const struct sealing *sealing, int copy);

@@ -34,6 +34,7 @@ const char *conclave_what_name(enum conclave_what what) {
     static_assert(sizeof names / sizeof *names == WIRE_WHAT_PART,
                   "every event of a watch has a name");
     if (what == CONCLAVE_PUT_UNREAD) return "put_unread";
+    if (what == CONCLAVE_LEADER_UNKNOWN) return "leader_unknown";
     bool known = what >= CONCLAVE_GRANTED && (uint32_t)what < WIRE_WHAT_PART;
     return known ? names[what] : "unknown";
 }
@@ -168,12 +169,19 @@ static bool is_open(const struct handle_watch *watch) {
 
 static void on_quorum_checked(void *context, const struct engine_result *answer) {
     conclave_t *handle = context;
+    bool is_silent = answer->status == ENGINE_TIMEOUT;
     handle->quorum_check_ns = handle_now_ns() + QUORUM_CHECK_NS;
-    for (uint32_t i = 0; answer->status == ENGINE_TIMEOUT && i < handle->watch_count; i++) {
+    for (uint32_t i = 0; i < handle->watch_count && !handle->closing && !handle->closed; i++) {
         struct handle_watch *watch = &handle->watches[i];
         if (!is_open(watch) || !watch->awaits_quorum) continue;
-        handle_close_watch(watch);
-        handle_end_watch(watch, ENGINE_TIMEOUT, 0);
+        if (is_silent && watch->requires_quorum) {
+            handle_close_watch(watch);
+            handle_end_watch(watch, ENGINE_TIMEOUT, 0);
+        } else if (watch->on_quorum) {
+            const struct handle_watch copy = *watch;
+            HANDLE_CALLBACK(handle);
+            copy.on_quorum(copy.context, !is_silent);
+        }
     }
 }
 
@@ -184,13 +192,21 @@ void handle_check_quorum(conclave_t *handle) {
     bool is_needed = false;
     for (uint32_t i = 0; i < handle->watch_count; i++) {
         struct handle_watch *watch = &handle->watches[i];
-        is_needed |= watch->awaits_quorum = is_open(watch) && watch->requires_quorum;
+        is_needed |= watch->awaits_quorum =
+            is_open(watch) && (watch->requires_quorum || watch->on_quorum);
     }
     uint64_t now_ns = handle_now_ns();
     handle->quorum_check_ns = is_needed ? now_ns + QUORUM_CHECK_NS : 0;
     if (is_needed &&
         engine_start(handle->engine, now_ns, &read, on_quorum_checked, handle) == WIRE_OK)
         handle->quorum_check_ns = UINT64_MAX;
+}
+
+void handle_tell_quorum(conclave_t *handle, uint64_t id, void (*on_quorum)(void *, bool)) {
+    HANDLE_USE(handle);
+    struct handle_watch *slot = handle_watch_find_open(handle, id);
+    if (slot) slot->on_quorum = on_quorum;
+    if (handle->quorum_check_ns == 0) handle->quorum_check_ns = handle_now_ns() + QUORUM_CHECK_NS;
 }
 
 enum conclave_status conclave_watch_require_quorum(conclave_t *handle, uint64_t id) {

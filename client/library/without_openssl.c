@@ -70,6 +70,10 @@ bool sealing_unshare(struct sealing *sealing) {
     return false;
 }
 
+const char *sealing_path(const struct sealing *sealing) {
+    return NULL;
+}
+
 const char *sealing_share_credentials(const struct sealing *sealing, int copy) {
     return NULL;
 }

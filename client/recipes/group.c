@@ -16,7 +16,7 @@ enum conclave_status conclave_group_join(conclave_t *handle, const char *group, 
     struct conclave_entry key;
     status = recipe_look_up(handle, name, &key);
     if (status != CONCLAVE_OK || key.lease != lease) return CONCLAVE_CONFLICT;
-    options = (struct conclave_write_options){.version = key.version, .lease = lease};
+    options = (struct conclave_write_options){.revision = key.modified, .lease = lease};
     return conclave_key_put(handle, name, strlen(name), value, value_length, &options, NULL);
 }
 

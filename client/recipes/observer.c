@@ -1,8 +1,9 @@
 // An observer of an election reads the present leader, and watches the election from that revision
-// on. If the cluster no longer has the next events, the observer starts again with reading.
+// on. If the cluster no longer has the next events, the observer starts again with reading. It
+// also does so after a silence of the cluster, during which it names no leader.
 #include "handle.h"
 
-static void read_leader(struct conclave_observer *observer);
+static void on_leader(void *context, const struct conclave_result *result);
 
 static void set_leader(struct conclave_observer *observer, uint64_t token, uint64_t lease,
                        const void *value, uint32_t value_length) {
@@ -28,8 +29,41 @@ static void report_end(struct conclave_observer *observer, enum conclave_status 
     observer->on_change(observer->context, observer);
 }
 
+static enum conclave_status start_reading(struct conclave_observer *observer) {
+    enum conclave_status status =
+        conclave_leader_start(observer->handle, observer->name, on_leader, observer);
+    observer->reading = status == CONCLAVE_OK;
+    return status;
+}
+
+static void read_leader(struct conclave_observer *observer) {
+    enum conclave_status status = start_reading(observer);
+    if (status != CONCLAVE_OK) report_end(observer, status);
+}
+
+static void report_silence(struct conclave_observer *observer) {
+    if (observer->is_cut_off) return;
+    observer->is_cut_off = true;
+    observer->known = false;
+    set_leader(observer, 0, 0, NULL, 0);
+    observer->on_change(observer->context, observer);
+}
+
+// The watch stays open during a silence, because it ends if another cluster answers.
+static void observer_on_quorum(void *context, bool has_answered) {
+    struct conclave_observer *observer = context;
+    if (!has_answered) {
+        report_silence(observer);
+    } else if (observer->is_cut_off) {
+        (void)conclave_watch_close(observer->handle, observer->watch);
+        observer->watch = 0;
+        read_leader(observer);
+    }
+}
+
 static void observer_on_event(void *context, const struct conclave_event *event) {
     struct conclave_observer *observer = context;
+    if (observer->is_cut_off) return; // the event may be old
     switch (event->what) {
     case CONCLAVE_GRANTED:
     case CONCLAVE_PROCLAIMED:
@@ -64,7 +98,11 @@ static void on_leader(void *context, const struct conclave_result *result) {
     observer->reading = false;
     if (observer->stopped) return;
     if (result->status == CONCLAVE_TIMEOUT && !observer->requires_quorum) {
-        read_leader(observer);
+        enum conclave_status status = start_reading(observer); // on_change may stop the observer
+        if (status == CONCLAVE_OK)
+            report_silence(observer);
+        else
+            report_end(observer, status);
         return;
     }
     if (result->status != CONCLAVE_OK && result->status != CONCLAVE_NOT_FOUND) {
@@ -80,20 +118,15 @@ static void on_leader(void *context, const struct conclave_result *result) {
         .context = observer,
     };
     observer->status = conclave_watch_open(observer->handle, &watch, &observer->watch);
+    handle_tell_quorum(observer->handle, observer->watch, observer_on_quorum);
     if (observer->requires_quorum) conclave_observer_require_quorum(observer);
     bool changed = !is_known(observer, result);
     observer->known = true;
+    observer->is_cut_off = false;
     set_leader(observer, result->token, result->lease, result->value, result->value_length);
     if (changed || observer->status != CONCLAVE_OK) {
         observer->on_change(observer->context, observer);
     }
-}
-
-static void read_leader(struct conclave_observer *observer) {
-    enum conclave_status status =
-        conclave_leader_start(observer->handle, observer->name, on_leader, observer);
-    observer->reading = status == CONCLAVE_OK;
-    if (status != CONCLAVE_OK) report_end(observer, status);
 }
 
 enum conclave_status
@@ -109,9 +142,7 @@ conclave_observer_start(conclave_t *handle, const char *name, struct conclave_ob
     observer->handle = handle;
     observer->on_change = on_change;
     observer->context = context;
-    enum conclave_status status = conclave_leader_start(handle, name, on_leader, observer);
-    observer->reading = status == CONCLAVE_OK;
-    return status;
+    return start_reading(observer);
 }
 
 void conclave_observer_require_quorum(struct conclave_observer *observer) {

@@ -109,10 +109,12 @@ enum conclave_agent_operation {
     // One page. [name (a prefix), or RANGE with name and value; after, NO_VALUES]:
     // entries, listed, more, count, index (conclave_keys_list)
     CONCLAVE_AGENT_LIST = 10,
-    // name [value, item (a fence), IF_VERSION with version (0: only a new key), SEQUENTIAL, lease
-    // or ttl_ms]: revision, version, and name if it is sequential (conclave_key_put)
+    // name [value, item (a fence), IF_REVISION with revision or IF_VERSION with version (0: only a
+    // new key), SEQUENTIAL, lease or ttl_ms]: revision, version, and name if it is sequential
+    // (conclave_key_put)
     CONCLAVE_AGENT_PUT = 11,
-    // name [item (a fence), IF_VERSION with version]: revision, version (conclave_key_delete)
+    // name [item (a fence), IF_REVISION with revision or IF_VERSION with version]: revision, version
+    // (conclave_key_delete)
     CONCLAVE_AGENT_DELETE = 12,
     CONCLAVE_AGENT_ADD = 13,       // name, addend [item (a fence)]: sum, revision (conclave_add)
     // steps: succeeded, step, results, listed, count, revision (conclave_transact)
@@ -126,8 +128,9 @@ enum conclave_agent_operation {
     // PRESENT]. It has no result (conclave_keys_watch, conclave_watch_open).
     CONCLAVE_AGENT_WATCH = 18,
     // name [REQUIRE_QUORUM]. A watch whose events are the states of an election, beginning with the
-    // present one: CONCLAVE_GRANTED with the leader's token, lease and value, or CONCLAVE_RELEASED
-    // with token 0 if nobody leads. They have no revision (conclave_observer_start).
+    // present one: CONCLAVE_GRANTED with the leader's token, lease and value, and with token 0
+    // CONCLAVE_RELEASED if nobody leads, or CONCLAVE_LEADER_UNKNOWN. They have no revision
+    // (conclave_observer_start).
     CONCLAVE_AGENT_OBSERVE = 19,
 };
 // clang-format on
@@ -142,6 +145,7 @@ enum conclave_agent_flag {
     CONCLAVE_AGENT_PREFIX = 64,
     CONCLAVE_AGENT_PRESENT = 128,
     CONCLAVE_AGENT_REQUIRE_QUORUM = 256, // see conclave_watch_require_quorum()
+    CONCLAVE_AGENT_IF_REVISION = 512,
 };
 
 // The name of a key, and a value, may have any bytes. Other names and notes are UTF-8 without a

@@ -43,6 +43,7 @@ enum conclave_operation {
     CONCLAVE_OP_LEASE_KEEPALIVE_MANY = 17, // value (an array of leases)
     CONCLAVE_OP_FORGET = 19, // name [revision]
     CONCLAVE_OP_RAISE = 20, // name [least]
+    CONCLAVE_OP_CACHE = 28, // name, lease, token. Writes of the key wait until this kept grant is back
     CONCLAVE_OP_LEASE_TTL = 64, // lease
     CONCLAVE_OP_HOLDERS = 65, // name [space, skip]
     CONCLAVE_OP_QUEUE = 66, // name [space, skip]
@@ -61,6 +62,8 @@ enum conclave_operation {
     // For `conclave top`. The values of their results are structs of protocol/wire/node_report.h.
     CONCLAVE_OP_NODE_REPORT = 104, // [endpoint]
     CONCLAVE_OP_NODE_WAITS = 105, // [endpoint]
+    // For `conclave cluster init`. CONCLAVE_MISMATCH: a member has data, or is silent.
+    CONCLAVE_OP_NODE_INIT = 108, // [endpoint]
     // For `conclave status`, with a struct of the same header. result.count is the number of cards.
     CONCLAVE_OP_NODE_CARD = 110, // [endpoint] [skip]
 };

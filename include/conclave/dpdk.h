@@ -15,7 +15,7 @@
 // calls and conclave_pump() poll instead of sleeping, and a signal does not end conclave_pump().
 //
 // Threads. Only one thread at a time may use a port and all its handles. So
-// conclave_options.background is refused.
+// conclave_options.background is refused, and the handles are always `polled`.
 //
 // Processes. After fork(), the port belongs to the parent. The child's operations time out, and
 // conclave_problem() says why. The child may close the handles and stop the port; that does not

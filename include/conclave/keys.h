@@ -6,14 +6,15 @@
 //     if (conclave_key_get(c, "mode", 4, 0, &key) == CONCLAVE_OK) {
 //         // Write only if nobody else has, and while we hold our lock. Delete it in an hour.
 //         struct conclave_write_options options = {
-//             .version = key->version, .grant = &grant, .ttl_ms = 3600000};
+//             .revision = key->modified, .grant = &grant, .ttl_ms = 3600000};
 //         status = conclave_key_put(c, "mode", 4, "green", 5, &options, NULL);
 //     }
 //     conclave_free(key);
 //
 // Each change in the cluster has a revision, and later changes have higher ones. A key's version
-// counts the changes of this key since it was created. Reads are linearizable: a read sees every
-// change that was acknowledged before the read started.
+// counts the changes of this key since it was created. So a version comes again after a deletion or
+// a restore, and a revision never does. Reads are linearizable: a read sees every change that was
+// acknowledged before the read started.
 //
 // A call counts as one operation of its handle, and has one timeout, however many packets it needs.
 // A value of more than CONCLAVE_VALUE_MAX bytes is *large*. Besides the statuses named below, all
@@ -85,7 +86,7 @@ struct conclave_step; // below
 
 struct conclave_write_options { // zeros: write in any case, and keep the key for ever
     size_t size;
-    uint64_t version; // only if the key has this version (compare and swap); 0: any
+    uint64_t version; // only if the key has this version; 0: any
     // Fences. The write happens only while this grant of the same handle holds, if it is not NULL,
     // and while all these conditions hold: CONCLAVE_IF_GRANT, _LOCK, _EXCLUSIVE or _LEADER.
     const struct conclave_grant *grant;
@@ -96,6 +97,9 @@ struct conclave_write_options { // zeros: write in any case, and keep the key fo
     uint64_t ttl_ms; // ... or after this time
     enum conclave_put how;
     uint32_t tag; // stored with the value. Gateways mark their own formats with it
+    // Compare and swap: only if the key's last change has this revision, which is entry.modified or
+    // written.revision. 0: any. It excludes `version`.
+    uint64_t revision;
 };
 
 struct conclave_written { // with CONCLAVE_OK and _CONFLICT, as in the result
@@ -114,22 +118,23 @@ struct conclave_written { // with CONCLAVE_OK and _CONFLICT, as in the result
 CONCLAVE_MUST_CHECK enum conclave_status
 conclave_key_put_start(conclave_t *handle, const void *name, size_t name_length, const void *value,
                        size_t value_length, const struct conclave_write_options *options,
-                       conclave_done_fn done, void *context) CONCLAVE_SIZED(conclave_key_put_start);
+                       conclave_done_fn done, void *context)
+    CONCLAVE_SIZED_2(conclave_key_put_start);
 CONCLAVE_MUST_CHECK enum conclave_status
 conclave_key_put(conclave_t *handle, const void *name, size_t name_length, const void *value,
                  size_t value_length, const struct conclave_write_options *options,
-                 struct conclave_written *written) CONCLAVE_SIZED(conclave_key_put);
+                 struct conclave_written *written) CONCLAVE_SIZED_2(conclave_key_put);
 
 // Deletes a key. As put, but result.version is the key's last one, and a missing key is always
 // CONCLAVE_NOT_FOUND. A transaction can delete many keys at once.
 CONCLAVE_MUST_CHECK enum conclave_status
 conclave_key_delete_start(conclave_t *handle, const void *name, size_t name_length,
                           const struct conclave_write_options *options, conclave_done_fn done,
-                          void *context) CONCLAVE_SIZED(conclave_key_delete_start);
+                          void *context) CONCLAVE_SIZED_2(conclave_key_delete_start);
 CONCLAVE_MUST_CHECK enum conclave_status
 conclave_key_delete(conclave_t *handle, const void *name, size_t name_length,
                     const struct conclave_write_options *options, struct conclave_written *written)
-    CONCLAVE_SIZED(conclave_key_delete);
+    CONCLAVE_SIZED_2(conclave_key_delete);
 
 // ---------------------------------------------------------------- lists and watches
 
@@ -197,7 +202,7 @@ enum conclave_status conclave_keys_watch(conclave_t *handle,
 //
 //     const struct conclave_step steps[] = {
 //         {CONCLAVE_IF_GRANT, .grant = &grant},
-//         {CONCLAVE_IF_VERSION, CONCLAVE_NAMED("site/version"), .version = 3},
+//         {CONCLAVE_IF_MODIFIED, CONCLAVE_NAMED("site/version"), .revision = key->modified},
 //         {CONCLAVE_DO_DELETE_PREFIX, CONCLAVE_NAMED("site/")},
 //         {CONCLAVE_DO_ADD, CONCLAVE_NAMED("site/version"), .addend = 1},
 //         {CONCLAVE_DO_PUT, CONCLAVE_NAMED("site/map"), .value = map, .value_length = length},

@@ -1,5 +1,5 @@
 // A completion queue, for bindings and event loops. It takes the place of your callbacks, so none
-// of your code runs on the library's thread, and nothing that you do can delay a renewal.
+// of your code runs on the library's thread.
 //
 //     conclave_queue_open(&queue);
 //     conclave_use_queue(c, queue);

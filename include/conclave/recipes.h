@@ -108,11 +108,11 @@ enum conclave_status conclave_rate_take(conclave_t *handle, const char *name, ui
 
 // ---------------------------------------------------------------- a linearizable cache
 //
-// Readers keep the shared lock that has the key's name (kept.h), and a writer recalls the lock from
-// all readers. So a read sees every write that has ended before it, and needs no packet unless
-// there was one. All clients must write the key through this recipe. Each thread needs a struct of
-// its own, but they can share handle and lease. If an operator takes the lock away, a reader keeps
-// its value until it is notified.
+// Readers keep the shared lock that has the key's name (kept.h), and mark it in the cluster. Every
+// write, deletion or expiry of the key first recalls the lock from all readers. So a read sees
+// every write that has ended before it, and needs no packet unless there was one. Each thread needs
+// a struct of its own, but they can share handle and lease. If an operator takes the lock away, a
+// reader keeps its value until it is notified.
 
 struct conclave_cache { // your memory. Start with zeros, and set the first three fields
     conclave_t *handle;
@@ -135,15 +135,17 @@ enum conclave_status conclave_cache_put(struct conclave_cache *cache, const void
 
 // ---------------------------------------------------------------- observer of an election
 //
-// An observer always knows the current leader and reports each change. Like a watch it never
-// blocks: its callback runs while the handle processes packets.
+// An observer reports the current leader, and each change. Like a watch it never blocks: its
+// callback runs while the handle processes packets. The handle asks a majority of the nodes once a
+// second. If no answer comes within its timeout, the observer reports that the leader is not known.
+// It goes on, and reports the leader again when the cluster answers.
 
 struct conclave_observer { // your memory; keep it until the observer is stopped
     // CONCLAVE_OK while it observes. Otherwise it has ended for this reason, after a last
     // on_change.
     enum conclave_status status;
-    bool known; // false: the leader is not known yet
-    // The leader's token, lease and value. Token 0: there is no leader.
+    bool known; // false: the leader is not known, and the next four fields are empty
+    // The leader's token, lease and value. Token 0: there is no leader, or none is known.
     uint64_t token;
     uint64_t lease;
     uint32_t value_length;
@@ -156,10 +158,11 @@ struct conclave_observer { // your memory; keep it until the observer is stopped
     char name[CONCLAVE_NAME_MAX + 1];
     bool reading;
     bool stopped;
-    bool requires_quorum; // the field takes the place of padding, so the struct keeps its size
+    bool requires_quorum; // these two take the place of padding, so the struct keeps its size
+    bool is_cut_off;
 };
 // Starts an observer. on_change runs once it is known who leads, or that there is no leader. It
-// then runs at each change of the leader or its value.
+// then runs at each change of the leader or its value, and when the cluster falls silent.
 enum conclave_status
 conclave_observer_start(conclave_t *handle, const char *name, struct conclave_observer *observer,
                         void (*on_change)(void *context, const struct conclave_observer *),

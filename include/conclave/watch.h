@@ -33,6 +33,7 @@ enum conclave_what {      // what happened
     CONCLAVE_DELETED,
     CONCLAVE_DECIDED,
     CONCLAVE_PUT_UNREAD = 32, // only from conclave_keys_watch(): the event lacks the large value
+    CONCLAVE_LEADER_UNKNOWN = 33, // only from the observer of an agent: the cluster is silent
 };
 // Short name for logs and scripts, such as "granted". Never NULL; valid forever.
 const char *conclave_what_name(enum conclave_what what);

@@ -95,6 +95,8 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_SUBSCRIPTIONS] = "subscriptions",
     [ENGINE_COUNT_SUBSCRIPTIONS_LOST] = "subscriptions_lost",
     [ENGINE_COUNT_RENEWALS_WITHHELD] = "renewals_withheld",
+    [ENGINE_COUNT_STANDBY_RENEWALS] = "standby_renewals",
+    [ENGINE_COUNT_STANDBY_FAILURES] = "standby_failures",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

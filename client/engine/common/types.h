@@ -87,11 +87,20 @@ struct engine_options {
     // May be NULL, and must start no operation. Reports the deadline of a lease that the engine has
     // opened, not adopted. Lease 0: the slot, which is below `leases`, is empty now.
     void (*note_lease)(void *context, uint32_t slot, uint64_t lease, uint64_t deadline_ns);
+    // May be NULL, and must start no operation. A lease has opened. It must first be renewed at
+    // renew_ns, and is lost if a renewal is slack_ns late. is_only: the engine has no other lease.
+    void (*note_opened)(void *context, uint64_t renew_ns, uint64_t slack_ns, bool is_only);
     struct engine_watchdog (*read_watchdog)(void *context); // may be NULL
-    void *context;                                          // for these seven functions
+    void *context;                                          // for these eight functions
     // As malloc() and free(). Only tasks need them, and only for what does not fit into a request.
     void *(*allocate)(size_t bytes);
     void (*release)(void *memory);
+};
+
+struct engine_cover {  // what engine_cover() has found
+    uint64_t next_ns;  // when to call it again at the latest
+    bool has_losses;   // engine_tell_losses() has work
+    bool has_renewals; // some were due, so a deputy is needed
 };
 
 struct engine_result {
@@ -371,6 +380,8 @@ enum engine_counter {
     ENGINE_COUNT_SUBSCRIPTIONS,         // sent, including their renewals
     ENGINE_COUNT_SUBSCRIPTIONS_LOST,    // at the leader, so that events may have been missed
     ENGINE_COUNT_RENEWALS_WITHHELD,     // by the watchdog
+    ENGINE_COUNT_STANDBY_RENEWALS,      // sent by the deputy, while nobody drove the engine
+    ENGINE_COUNT_STANDBY_FAILURES,      // of these, or of opening the deputy
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

@@ -121,8 +121,16 @@ void hold_note_losses(struct engine_locks *locks, bool closes) {
     for (uint32_t i = 0; i < holds_max(&locks->requests->options); i++) {
         struct engine_hold *hold = &locks->holds[i];
         if (hold->state != HOLD_HELD) continue;
-        bool is_overdue = lease_is_overdue(locks, hold->grant->lease);
-        if (is_overdue || closes) lose(hold, is_overdue ? WIRE_UNKNOWN : ENGINE_CLOSED);
+        if (lease_is_overdue(locks, hold->grant->lease))
+            lose(hold, lease_overdue_reason(lease_find_lease(locks, hold->grant->lease)));
+        else if (closes)
+            lose(hold, ENGINE_CLOSED);
+    }
+}
+
+void hold_note_taken(struct engine_grant *grant, enum wire_status_code reason) {
+    EACH(engine_hold, part, &grant->holds, link) {
+        if (part->first->state == HOLD_HELD) lose(part->first, reason);
     }
 }
 

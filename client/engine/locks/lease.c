@@ -21,7 +21,7 @@
 // closed, because the cluster would answer an acquire under it with a grant of that copy.
 #include "private.h"
 
-static struct engine_lease *lease_find_lease(const struct engine_locks *locks, uint64_t id) {
+struct engine_lease *lease_find_lease(const struct engine_locks *locks, uint64_t id) {
     CLIST_EACH(engine_lease, lease, clist_bucket(&locks->leases_by_id, clist_hash(id)), by_id) {
         if (lease->id == id) return lease;
     }
@@ -75,17 +75,26 @@ static void note_lease(const struct engine_lease *lease, uint64_t id) {
                             lease->deadline_ns);
 }
 
-static void extend_deadline(struct engine_lease *lease, uint64_t first_sent_ns) {
+uint64_t lease_period_ns(const struct engine_lease *lease) {
+    return min_u64(lease->ttl_ms * MS_NS / 3, lease->listens ? LISTEN_NS : NEVER);
+}
+
+bool lease_move_deadline(struct engine_lease *lease, uint64_t first_sent_ns) {
     assert(lease->state == LEASE_OPEN && !lease->process_copied);
     assert(first_sent_ns <= lease->locks->requests->now_ns);
     uint64_t ttl_ns = lease->ttl_ms * MS_NS;
     uint64_t deadline_ns =
         first_sent_ns + ttl_ns - ttl_ns / ENGINE_DRIFT_DIVISOR - margin_ns(lease);
-    if (deadline_ns > lease->deadline_ns && !lease->is_given_up) {
-        lease->deadline_ns = deadline_ns;
-        note_lease(lease, lease->id);
-        lease->renew_ns = first_sent_ns + min_u64(ttl_ns / 3, lease->listens ? LISTEN_NS : NEVER);
-    }
+    if (deadline_ns <= lease->deadline_ns || lease->is_given_up || lease->ended != WIRE_OK)
+        return false;
+    lease->deadline_ns = deadline_ns;
+    note_lease(lease, lease->id);
+    return true;
+}
+
+static void extend_deadline(struct engine_lease *lease, uint64_t first_sent_ns) {
+    if (lease_move_deadline(lease, first_sent_ns))
+        lease->renew_ns = first_sent_ns + lease_period_ns(lease);
     wake_at(lease, lease->renew_ns); // the margin is so small that this is before the deadline
 }
 
@@ -141,7 +150,7 @@ void lease_tell_losses(struct engine_locks *locks, bool closes) {
         if (lease->state != LEASE_OPEN || !(lease->is_given_up || closes)) continue;
         const struct engine_lease lost = *lease;
         lease->lost = NULL;
-        tell_lost(&lost, lost.is_given_up ? WIRE_UNKNOWN : ENGINE_CLOSED);
+        tell_lost(&lost, lost.is_given_up ? lease_overdue_reason(&lost) : ENGINE_CLOSED);
     }
     hold_tell_losses(locks);
 }
@@ -253,19 +262,23 @@ static void on_renewed(void *context, const struct engine_result *result) {
     wake_at(lease, lease->renew_ns);
 }
 
-static void renew_lease(struct engine_locks *locks, struct engine_lease *lease) {
-    assert(lease->state == LEASE_OPEN && !lease->renewal);
+struct engine_call lease_renewal_call(struct engine_locks *locks, struct engine_lease *lease) {
     uint64_t answer_timeout_ns = lease->ttl_ms * MS_NS / 6;
     if (answer_timeout_ns > locks->requests->options.timeout_ns)
         answer_timeout_ns = locks->requests->options.timeout_ns;
     lease->listens = lease->listens && grant_any_has_acquire_flags(locks, lease->id);
-    struct engine_call call = {
+    return (struct engine_call){
         .op = WIRE_OP_LEASE_KEEPALIVE,
         .acquire_flags = lease->listens ? WIRE_ACQUIRE_LISTEN : 0,
         .urgent = true,
         .lease = lease->id,
         .timeout_ns = answer_timeout_ns,
     };
+}
+
+static void renew_lease(struct engine_locks *locks, struct engine_lease *lease) {
+    assert(lease->state == LEASE_OPEN && !lease->renewal);
+    const struct engine_call call = lease_renewal_call(locks, lease);
     lease->renewal = request_create(locks->requests, &call, false, on_renewed, lease);
     requests_count(locks->requests, ENGINE_COUNT_KEEPALIVES);
 }
@@ -285,25 +298,37 @@ static bool watchdog_withholds(struct engine_locks *locks, const struct engine_l
 
 // Nothing wakes the engine for a liveness signal, so it looks more often as the deadline comes
 // near.
-static void withhold_renewal(struct engine_locks *locks, struct engine_lease *lease) {
-    uint64_t now_ns = locks->requests->now_ns;
-    lease->renew_ns = now_ns + MS_NS + min_u64((lease->deadline_ns - now_ns) / 4, SECOND_NS);
-    wake_at(lease, lease->renew_ns);
+uint64_t lease_withheld_ns(struct engine_locks *locks, const struct engine_lease *lease) {
+    if (!watchdog_withholds(locks, lease)) return 0;
     requests_count(locks->requests, ENGINE_COUNT_RENEWALS_WITHHELD);
+    return MS_NS + min_u64((lease->deadline_ns - locks->requests->now_ns) / 4, SECOND_NS);
 }
 
 void lease_tick(struct engine_locks *locks, struct timer *timer) {
     struct engine_lease *lease = OBJECT_OF(timer, engine_lease, timer);
     struct timers *timers = &locks->lease_timers;
     if (timer_is_due(timers, timer, lease->deadline_ns, locks->requests->now_ns)) {
-        lose_lease(locks, lease, WIRE_UNKNOWN);
+        lose_lease(locks, lease, lease_overdue_reason(lease));
     } else if (!lease->renewal &&
                timer_is_due(timers, timer, lease->renew_ns, locks->requests->now_ns)) {
-        (watchdog_withholds(locks, lease) ? withhold_renewal : renew_lease)(locks, lease);
+        uint64_t withheld_ns = lease_withheld_ns(locks, lease);
+        if (withheld_ns == 0) {
+            renew_lease(locks, lease);
+            return;
+        }
+        lease->renew_ns = locks->requests->now_ns + withheld_ns;
+        wake_at(lease, lease->renew_ns);
     }
 }
 
 // ---------------------------------------------------------------- opening and closing
+
+static void note_opened(const struct engine_locks *locks, const struct engine_lease *lease) {
+    const struct engine_options *options = &locks->requests->options;
+    if (options->note_opened)
+        options->note_opened(options->context, lease->renew_ns,
+                             lease->deadline_ns - lease->renew_ns, locks->lease_timers.count == 1);
+}
 
 static void lease_on_opened(void *context, const struct engine_result *answer) {
     struct engine_lease *lease = context;
@@ -333,6 +358,7 @@ static void lease_on_opened(void *context, const struct engine_result *answer) {
             free_lease(locks, lease);
         }
     }
+    if (result.status == WIRE_OK) note_opened(locks, lease);
     if (done) done(done_context, &result);
 }
 

@@ -12,6 +12,7 @@
 //   convert.c      from shared to exclusive, and back
 //   hold.c         holds: acquires that have an id of their own
 //   fence.c        writes that must not outlast their hold of a kept lock
+//   cover.c        what a deputy does while nobody drives the engine
 //   invariants.c   checks for the simulator and the tests
 //
 // engine.h describes the functions without a comment, under similar names: lease_keep() is
@@ -57,6 +58,7 @@ enum wire_status_code lease_close(struct engine_locks *locks, uint64_t id, engin
                                   void *context);
 bool lease_forget(struct engine_locks *locks, uint64_t id);
 void lease_tell_losses(struct engine_locks *locks, bool closes);
+struct engine_cover cover_run(struct engine_locks *locks, struct engine_requests *deputy);
 uint64_t lease_remaining_ns(const struct engine_locks *locks, uint64_t now_ns, uint64_t id);
 
 enum wire_status_code claim_start(struct engine_locks *locks,

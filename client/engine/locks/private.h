@@ -8,6 +8,16 @@
 
 // ---- lease.c
 void lease_tick(struct engine_locks *locks, struct timer *timer);
+struct engine_lease *lease_find_lease(const struct engine_locks *locks, uint64_t id); // or NULL
+struct engine_call lease_renewal_call(struct engine_locks *locks, struct engine_lease *lease);
+// False: the deadline stays. renew_ns stays in any case.
+bool lease_move_deadline(struct engine_lease *lease, uint64_t first_sent_ns);
+uint64_t lease_period_ns(const struct engine_lease *lease); // from one renewal to the next
+// 0, or for how long the watchdog withholds a renewal that is due, which this call counts.
+uint64_t lease_withheld_ns(struct engine_locks *locks, const struct engine_lease *lease);
+static inline enum wire_status_code lease_overdue_reason(const struct engine_lease *lease) {
+    return lease->ended != WIRE_OK ? lease->ended : WIRE_UNKNOWN;
+}
 void lease_close_all(struct engine_locks *locks);
 void lease_expire_all(struct engine_locks *locks); // after fork(): the next tick loses them all
 // Did the engine renew this lease, and lose it? Then nothing may be acquired under it.
@@ -199,8 +209,9 @@ void hold_free(struct engine_hold *hold);
 void hold_lose_all(struct engine_grant *grant, enum wire_status_code reason);
 void hold_want_all(struct engine_grant *grant);
 void hold_tell(struct engine_locks *locks);
-// For lease_tell_losses(). The holds keep their grants.
+// For lease_tell_losses() and cover.c. The holds keep their grants.
 void hold_note_losses(struct engine_locks *locks, bool closes);
+void hold_note_taken(struct engine_grant *grant, enum wire_status_code reason);
 void hold_tell_losses(struct engine_locks *locks);
 
 // ---- fence.c

@@ -161,6 +161,7 @@ struct engine_grant {    // a lock or leadership that the caller holds
     struct list_link unused; // in engine_kept.unused or .due
     struct list_link by_token;
     struct list_link recalled; // in engine_kept.recalled
+    uint32_t covered;          // generation + 1: the deputy has begun to return the grant
 };
 
 enum hold_state : uint8_t {
@@ -235,6 +236,9 @@ struct engine_lease {
     uint64_t opened_ns;
     uint64_t deadline_ns;
     uint64_t renew_ns;
+    uint64_t cover_ns;              // the deputy sends no renewal before this time
+    uint64_t covered_counts;        // `taken` and `released` in the deputy's last answer
+    enum wire_status_code ended;    // the deputy has heard that the lease is gone. WIRE_OK: no
     uint64_t taken;                 // the cluster's count of grants taken from this lease
     uint64_t taken_index;           // log index at which `taken` is last known to have risen
     struct engine_request *renewal; // the open keepalive, or NULL
@@ -283,6 +287,8 @@ struct engine_locks {
     struct clist inherited; // grants that are GRANT_INHERITED
     struct list suspects;   // grants that may have been taken away; the cluster was not asked yet
     uint32_t checks;        // grants that the cluster is being asked for
+
+    struct grant_reference covered; // the grant that the deputy asks for; grant NULL: none
 
     struct engine_kept kept;
 

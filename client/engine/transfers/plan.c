@@ -32,7 +32,7 @@ static bool tests_existence(const struct conclave_step *step) {
            (step->relation == CONCLAVE_GREATER || step->relation == CONCLAVE_NOT_EQUAL);
 }
 
-struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t count) {
+struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t count, bool is_single) {
     struct plan_shape shape = {.fits_txn = count <= WIRE_TXN_MAX, .fits_plain = true};
     size_t txn_bytes = sizeof(struct wire_txn);
     for (const struct conclave_step *step = steps; step < steps + count; step++) {
@@ -51,6 +51,9 @@ struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t coun
         shape.has_puts |= step->kind == CONCLAVE_DO_PUT;
     }
     shape.fits_txn &= txn_bytes <= WIRE_VALUE_MAX;
+    shape.gets_if_false =
+        is_single && shape.conditions == 1 && !step_is_fence(steps) &&
+        txn_bytes + PADDED(sizeof(struct wire_action) + steps->name_length) <= WIRE_VALUE_MAX;
     shape.fits_plain &= plan_plain_count(&shape) <= WIRE_LONG_STEPS_MAX;
     return shape;
 }
@@ -103,7 +106,8 @@ uint16_t plan_write_txn(const struct conclave_step *steps, const struct plan_sha
                                                    [CONCLAVE_DO_PUT] = WIRE_OP_PUT,
                                                    [CONCLAVE_DO_DELETE] = WIRE_OP_DELETE,
                                                    [CONCLAVE_DO_ADD] = WIRE_OP_ADD};
-    const struct wire_txn head = {(uint8_t)shape->conditions, (uint8_t)shape->thens};
+    const struct wire_txn head = {(uint8_t)shape->conditions, (uint8_t)shape->thens,
+                                  shape->gets_if_false};
     uint8_t *bytes = memcpy(txn, &head, sizeof head);
     uint32_t at = sizeof head;
     const struct conclave_step *step = steps;
@@ -123,6 +127,11 @@ uint16_t plan_write_txn(const struct conclave_step *steps, const struct plan_sha
                                            .lease = step->lease,
                                            .amount = step->count};
         at += write_txn_step(bytes + at, &action, sizeof action, step);
+    }
+    if (shape->gets_if_false) {
+        const struct wire_action get = {.op = WIRE_OP_GET,
+                                        .name_length = (uint8_t)steps->name_length};
+        at += write_txn_step(bytes + at, &get, sizeof get, steps);
     }
     return (uint16_t)at;
 }

@@ -22,11 +22,13 @@ struct plan_shape { // what a transaction contains, as far as its form depends o
     uint32_t ends_bytes;       // of the range ends that plan_write_plain() puts in `ends`
     bool fits_txn, fits_plain; // can be sent as PLAN_TXN, or as PLAN_PLAIN
     bool has_gets, has_puts;
+    bool gets_if_false;    // a TXN also reads the key of its only condition, if that is false
     bool lacks_room;       // the caller sets it if the cluster is too full for the results
     bool needs_no_results; // ... and this if the program does not want them
 };
 
-struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t count);
+// is_single: the steps are those of one put or delete (single.c).
+struct plan_shape plan_shape_of(const struct conclave_step *steps, uint32_t count, bool is_single);
 enum plan_form plan_choose(const struct plan_shape *shape);
 // For at most WIRE_TXN_MAX steps: finds an action whose key an earlier action of the same list
 // changes, or returns CONCLAVE_NO_STEP.

@@ -1,5 +1,6 @@
 // A put or delete that one request cannot say. It runs as a transaction: its fences, perhaps a
-// condition for the version, and the action. This file gives it the result of PUT or DELETE.
+// comparison of the key's revision or version, and the action. This file gives it the result of PUT
+// or DELETE.
 #include "private.h"
 #include "task.h"
 
@@ -7,9 +8,13 @@ static const struct conclave_step *action_of(const struct task_transaction *txn)
     return &txn->steps[txn->count - 1];
 }
 
+static const struct conclave_step *comparison_of(const struct task_transaction *txn) { // or NULL
+    return txn->count > 1 && !step_is_fence(action_of(txn) - 1) ? action_of(txn) - 1 : NULL;
+}
+
 static uint64_t wanted_version(const struct task_transaction *txn) { // 0: any
-    const struct conclave_step *last = txn->count > 1 ? action_of(txn) - 1 : NULL;
-    return last && last->kind == CONCLAVE_IF_VERSION ? last->version : 0;
+    const struct conclave_step *comparison = comparison_of(txn);
+    return comparison && comparison->kind == CONCLAVE_IF_VERSION ? comparison->version : 0;
 }
 
 static void look_up(struct key_task *task, uint32_t flags, lookup_done_fn done) {
@@ -23,14 +28,28 @@ static void look_up(struct key_task *task, uint32_t flags, lookup_done_fn done) 
 static void on_present(struct key_task *task, enum wire_status_code status,
                        const struct conclave_entry *key) {
     const struct conclave_step *action = action_of(&task->transaction);
-    uint64_t wanted = wanted_version(&task->transaction);
+    const struct conclave_step *comparison = comparison_of(&task->transaction);
     bool is_missing = status == WIRE_NOT_FOUND;
-    bool fits_now = wanted != 0 ? key && key->version == wanted : is_missing;
+    bool fits_now = comparison ? plan_holds(comparison, key) : is_missing;
     if (fits_now && transaction_repeat(task) == WIRE_OK) return;
     bool must_exist = action->kind == CONCLAVE_DO_DELETE || action->how == CONCLAVE_PUT_REPLACE;
     task->result.revision = key ? key->modified : 0;
     task->result.version = key ? key->version : 0;
     task_finish(task, is_missing && must_exist ? WIRE_NOT_FOUND : WIRE_CONFLICT);
+}
+
+// The answer has the key as the comparison has seen it, which saves a round trip.
+static bool answer_has_key(const struct task_transaction *txn) {
+    return txn->form == PLAN_TXN && txn->shape.gets_if_false &&
+           txn->results_length >= sizeof(struct wire_result);
+}
+
+static void end_with_answered_key(struct key_task *task) {
+    struct wire_result got;
+    memcpy(&got, task->transaction.results, sizeof got);
+    const struct conclave_entry key = {.modified = got.revision, .version = got.number};
+    bool is_missing = got.status == WIRE_NOT_FOUND;
+    on_present(task, is_missing ? WIRE_NOT_FOUND : WIRE_OK, is_missing ? NULL : &key);
 }
 
 static void on_written(struct key_task *task, enum wire_status_code status,
@@ -65,6 +84,8 @@ void single_end(struct key_task *task, enum wire_status_code status) {
     if (status == WIRE_OK && step_is_fence(txn->failed)) {
         task->result.name = txn->failed->name;
         task_finish(task, WIRE_STALE_TOKEN);
+    } else if (status == WIRE_OK && answer_has_key(txn)) {
+        end_with_answered_key(task);
     } else if (status == WIRE_OK || status == WIRE_CONFLICT) {
         look_up(task, 0, on_present);
     } else {

@@ -50,7 +50,7 @@ enum wire_status_code transaction_check(struct key_task *task, bool needs_no_res
         if (step_is_fence(&txn->steps[i]) && txn->steps[i].relation != CONCLAVE_EQUAL)
             return WIRE_BAD_REQUEST;
     }
-    txn->shape = plan_shape_of(txn->steps, txn->count);
+    txn->shape = plan_shape_of(txn->steps, txn->count, txn->is_single);
     txn->shape.needs_no_results = needs_no_results;
     txn->tells_last_change |= needs_no_results;
     txn->shape.fits_txn &= !txn->tells_last_change || txn->shape.has_puts;
@@ -205,6 +205,6 @@ enum wire_status_code transaction_start_else(struct key_task *task, uint32_t los
     txn->notes += skipped;
     txn->count -= skipped;
     for (uint32_t i = 0; i < txn->count; i++) txn->steps[i].flags &= (uint8_t)~CONCLAVE_STEP_ELSE;
-    txn->shape = plan_shape_of(txn->steps, txn->count);
+    txn->shape = plan_shape_of(txn->steps, txn->count, false);
     return txn->count > 0 ? transaction_start(task) : task_finish_later(task, WIRE_OK);
 }
