@@ -89,6 +89,7 @@ struct config {
         enum config_key_access key_access;
         char uri_prefix[WIRE_IDENTITY_MAX + 1]; // required of clients' certificates
         bool pre_shared;                        // false: the secret is not used
+        bool is_open;                           // the file asks for no security by name
     } security;
     struct {
         bool bft;

@@ -99,6 +99,8 @@ static const struct config_key keys[] = {
     {"node", "wait_for_address", CONFIG_KIND_DURATION, false, FIELD(address_wait_ns),
      .fallback = "60s", .min = 0, .max = ADDRESS_WAIT_MAX},
 
+    {"security", "open", CONFIG_KIND_CHOICE, false, FIELD(security.is_open), .fallback = "off",
+     .choices = {"off", "on"}},
     SECURITY("secret", secret, false),
     SECURITY("credentials", credentials, true),
     SECURITY("administrators", administrators, true),
