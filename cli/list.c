@@ -44,6 +44,7 @@ const struct subcommand_entry all_subcommands[] = {
     {NULL, &subcommand_lease_ttl},
     {NULL, &subcommand_lease_list},
     {"The cluster", &subcommand_status},
+    {NULL, &subcommand_cluster_init},
     {NULL, &subcommand_top},
     {NULL, &subcommand_gateway_list},
     {NULL, &subcommand_gateway_forget},

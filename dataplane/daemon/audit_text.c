@@ -152,6 +152,10 @@ void audit_text(const struct node_audit *record, char *text, size_t bytes) {
         say(&line, " began a backup without a leader");
     } else if (op == WIRE_OP_CONFIRM_UPGRADE) {
         say(&line, " confirmed the upgrade, so the feature level rises");
+    } else if (op == WIRE_OP_OPEN_LOCKS) {
+        say(&line, " ended the lock-delay of a restore");
+    } else if (op == WIRE_OP_INIT) {
+        say(&line, " ordered it to found a new cluster");
     } else if (op == WIRE_OP_TRACES) {
         say(&line, " turned tracing on");
     } else if (record->foreign) {
