@@ -4,7 +4,8 @@
 # can't clash with a program's. LD, OBJCOPY and AR name the programs for the target machine.
 set -euo pipefail
 object=$2.o
-${LD:-ld} -r -d --whole-archive "$1" --no-whole-archive "${@:3}" -o "$object"
+# The final link would merge section groups by name, also hidden ones. Clang's sanitizers put each global into a group.
+${LD:-ld} -r -d --force-group-allocation --whole-archive "$1" --no-whole-archive "${@:3}" -o "$object"
 # objcopy can't hide the names in gcc's intermediate code, so LTO_CC compiles that first.
 if [ -n "${LTO_CC:-}" ]; then
     $LTO_CC -r -nostdlib -flto=auto -flinker-output=nolto-rel "$object" -o "$object.native"
