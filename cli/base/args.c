@@ -105,7 +105,7 @@ static bool note_given(struct args *args, const struct option_spec *spec, const 
 }
 
 static bool store_value(const struct args *args, const struct option_spec *spec, const char *text) {
-    max_align_t discarded;
+    max_align_t discarded = {};
     void *place = place_of(args, spec) ?: &discarded;
     char what[40];
     (void)snprintf(what, sizeof what, "--%s", spec->name);

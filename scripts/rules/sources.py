@@ -8,7 +8,7 @@ from .tree import Skipped
 
 FILE_LINES, FUNCTION_LINES, COLUMNS = 1000, 70, 100
 COLUMNS_SINCE = "1d3f1e13cb68"  # release 0.6.0; its files may keep their longer comments
-PURE_HEADERS = "assert|limits|stdbool|stddef|stdint|string|xxhash"
+PURE_HEADERS = "assert|limits|stdbool|stdckdint|stddef|stdint|string|xxhash"
 LEVELS_HEADER = "protocol/wire/feature_levels.h"
 PRINTS = (
     r"\b(?:stderr|stdout|STD(?:ERR|OUT)_FILENO)\b|\b(?:v?d?printf|puts|putchar|perror|v?syslog|g_print\w*)\("

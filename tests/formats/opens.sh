@@ -12,6 +12,7 @@ expect_only 'del(.[].answer.members[]? | select(.node == 1) | .address)' # the n
 [ "$FORMAT" -ge 7 ] || expect_only 'del(.[].answer.identities[]? | select(.leases > 0) | .bytes)'
 
 start() { cluster_start 1 && wait_caught_up 1; }
+# shellcheck disable=SC2154 # expect_content sets it
 highest_number() { jq '[.. | objects | .token, .revision | numbers] | max' "$expected"; }
 check_locks() {
     local highest token

@@ -4,6 +4,7 @@
 # an ordinary one. Nodes of 0.7.0 and 0.8.0 serve a masked level, which the commands of earlier releases keep.
 #
 #   tests/formats/write_backups.sh FORMAT BUILD-OF-THE-RELEASE [BUILD-OF-AN-EARLIER-RELEASE...]
+# shellcheck disable=SC2034 # for lib.sh
 FORMAT=${1:?usage: tests/formats/write_backups.sh FORMAT BUILD...}
 . "$(dirname "$0")/lib.sh"
 cluster_test_prepare "$2" udp

@@ -78,7 +78,7 @@ conclave snapshot save backup > /dev/null
 cluster_kill 1
 cluster_stop 2 3
 
-echo "$EPOCHSECONDS" > time
+echo "$EPOCHSECONDS" > ./time
 sed -i "s|$CLUSTER_DIR|/srv/conclave|" keys/node-?/node.ini keys/admin/env
 mkdir -p "${stored%/*}"
 tar c --sort=name --owner=0 --group=0 --numeric-owner --sparse keys users content.json backup time | xz -9 > "$stored"

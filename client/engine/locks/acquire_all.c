@@ -89,7 +89,7 @@ enum wire_status_code acquire_all_start(struct engine_locks *locks, const void *
     claim->wanted_length = (uint16_t)length;
     memcpy(claim->wanted, list, length);
     claim_set_caller(locks, claim, wait_ms, done, context);
-    struct wanted_lock first;
+    struct wanted_lock first = {};
     (void)wanted_next(list, length, &(uint32_t){0}, &first);
     claim->name = first.name; // CLAIM and CANCEL accept any of the names
     request_all(locks, claim);

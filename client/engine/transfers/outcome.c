@@ -26,7 +26,7 @@ static struct conclave_txn_result decode(const struct task_transaction *txn, uin
                                          .sum = sums ? (int64_t)wire.number : 0,
                                          .value = ""};
     if (kind != CONCLAVE_DO_GET || wire.status != WIRE_OK) return result;
-    struct conclave_entry key;
+    struct conclave_entry key = {};
     if (!entry_next(&rest, &(uint32_t){0}, &key, large)) return missing;
     if (!key.value) {
         result.status = CONCLAVE_TOO_LARGE;
