@@ -7,7 +7,9 @@
 // Both compilers got this header after all the other features.
 #if !__has_include(<stdcountof.h>)
 #error "Conclave needs GCC 16 or clang 22, or later. Install one, and name it in the variable CC."
-#include <stdcountof.h> // stops the compiler, whose further errors would bury that sentence
+// A missing file stops the compiler, whose further errors would bury that sentence. GCC 12 does not
+// stop at a file that __has_include has already missed.
+#include <a newer compiler>
 #endif
 
 #endif
