@@ -16,7 +16,7 @@ static inline void program_path(const char *name, const char *in_build, char pat
         readlink("/proc/self/exe", own, sizeof own - 1) > 0 ? dirname(own) : NULL;
     for (size_t i = 0; directory != NULL && i < sizeof places / sizeof places[0]; i++) {
         snprintf(path, PATH_MAX, "%s/%s/%s", directory, places[i], name);
-        if (access(path, X_OK) == 0) return;
+        if (access(path, F_OK) == 0) return;
     }
     snprintf(path, PATH_MAX, "%s", name);
 }

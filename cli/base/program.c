@@ -12,6 +12,7 @@
 #include "standard_files.h"
 
 #define LINE_VARIABLE     "CONCLAVE_SHELL_LINE" // errors name the shell's input line
+#define WANTED_VARIABLE   "CONCLAVE_PROGRAM"    // a link to `conclave` would start itself for ever
 #define SHELL_OPTIONS_MAX 8
 
 const struct program program_tools = {
@@ -27,6 +28,13 @@ int program_main(struct cli *cli, int argc, char **argv) {
     if (endpoints && *endpoints) cli->endpoints = endpoints;
     if (line) output_manner.line = strtoull(line, NULL, 10);
     (void)unsetenv(LINE_VARIABLE);
+    const char *wanted = getenv(WANTED_VARIABLE);
+    if (wanted && !cli->program)
+        return (int)fail_with(EXIT_SYSTEM, "unsupported",
+                              "The file %s is a link to conclave, or a copy of it. Install the "
+                              "program of that name in its place.",
+                              wanted);
+    (void)unsetenv(WANTED_VARIABLE);
     return cli_main(cli, argc - 1, argv + 1);
 }
 
@@ -68,9 +76,11 @@ static int become(const struct cli *cli, const struct program *program) {
     memcpy(invocation.words + invocation.count, cli->line, count * sizeof *cli->line);
     program_path(program->name, program->in_build, path);
     core_dumps_restore();
+    if (setenv(WANTED_VARIABLE, program->name, 1) != 0) output_no_memory();
     (void)execvp(path, (char **)(void *)invocation.words);
     // execvp() also reports EACCES if the PATH has a directory that this user cannot search.
     int error = errno == EACCES && !strchr(path, '/') ? ENOENT : errno;
+    (void)unsetenv(WANTED_VARIABLE);
     free(invocation.words);
     return error;
 }
