@@ -49,6 +49,6 @@ enum log_level host_report_too_old(struct host *host, char text[HOST_REPORT_BYTE
     if (member == 0 || host->has_level_file || wire_group_number(host->config.node.group) != 0)
         return LEVEL_NONE;
     return host_say(host, text, LEVEL_ERROR,
-                    "cannot serve while node %u runs a release before 0.8.0. " UPGRADE_WAYS_TEXT,
-                    (unsigned)member);
+                    "cannot serve while node %u runs a release before 0.8.0. %s", (unsigned)member,
+                    host_upgrade_ways(&host->config.node));
 }

@@ -75,9 +75,7 @@ struct host_reported {
 };
 
 // The ways out for a cluster with a member that is older than the oldest level that is served.
-#define UPGRADE_WAYS_TEXT                                                                          \
-    "Either upgrade all nodes to 0.8.0 first, or stop all nodes and then start them with this "    \
-    "release"
+const char *host_upgrade_ways(const struct node_options *options);
 
 struct host {
     struct config config;

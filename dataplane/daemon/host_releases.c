@@ -35,6 +35,13 @@ void host_note_level(struct host *host) {
     if (fd >= 0) close(fd);
 }
 
+const char *host_upgrade_ways(const struct node_options *options) {
+    return options->memory ? "Upgrade all nodes to 0.8.0 first, one at a time: with durability = "
+                             "memory, a stop of all nodes loses the state"
+                           : "Either upgrade all nodes to 0.8.0 first, or stop all nodes and then "
+                             "start them with this release";
+}
+
 // `security` is NULL for an open node.
 static bool probe_members(const struct node_options *options, struct host_security *security,
                           char error[256]) {
@@ -49,9 +56,8 @@ static bool probe_members(const struct node_options *options, struct host_securi
     release_probe_close(probe);
     if (too_old != 0)
         snprintf(error, 256,
-                 "node %u runs a release before 0.8.0. " UPGRADE_WAYS_TEXT
-                 ". This node's data is unchanged",
-                 too_old);
+                 "node %u runs a release before 0.8.0. %s. This node's data is unchanged", too_old,
+                 host_upgrade_ways(options));
     return too_old == 0;
 }
 

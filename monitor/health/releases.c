@@ -28,8 +28,11 @@ void check_old_releases(struct checker *checker) {
         else if (supported < FEATURE_LEVEL_OLDEST_SERVED)
             checker_emit(checker, HEALTH_RELEASE_TOO_OLD, node->id,
                          "Node %u runs release %s, which this release cannot work with: upgrade "
-                         "all nodes to 0.8.0 first, or stop them all and upgrade them together.",
-                         node->id, text);
+                         "all nodes to 0.8.0 first, %s.",
+                         node->id, text,
+                         node->report.status.flags & WIRE_STATUS_MEMORY
+                             ? "one at a time, because the state is only in memory"
+                             : "or stop them all and upgrade them together");
     }
 }
 
@@ -40,11 +43,10 @@ static void report_hold(struct checker *checker, uint32_t level) {
                      "when one of its nodes leads. Upgrade the nodes before clients and gateways.",
                      level, FEATURE_LEVEL_OLDEST_SERVED);
     else
-        checker_emit(
-            checker, HEALTH_LEVEL_HELD, 0,
-            "The feature level is held at %u, so you can still go back to the old release. "
-            "To keep the new one, run 'conclave upgrade confirm'.",
-            level);
+        checker_emit(checker, HEALTH_LEVEL_HELD, 0,
+                     "The feature level is held at %u, so you can still go back to release 0.8.0. "
+                     "To keep the new one, run 'conclave upgrade confirm'.",
+                     level);
 }
 
 void check_upgrade(struct checker *checker) {
@@ -58,7 +60,8 @@ void check_upgrade(struct checker *checker) {
             other = node;
         // A node that is behind may not know that the level has risen.
         bool is_behind = leader != NULL && node->report.health.level < leader->report.health.level;
-        if (holder == NULL && !is_behind && node->report.release.flags & WIRE_RELEASE_HOLDS)
+        bool knows_level = !is_behind && (leader != NULL || node->report.health.level != 0);
+        if (holder == NULL && knows_level && node->report.release.flags & WIRE_RELEASE_HOLDS)
             holder = node;
     }
     if (other != NULL)

@@ -102,7 +102,7 @@ void check_tables(struct checker *checker) {
     if (newest == NULL && health_find_led(checker->group))
         checker_emit(checker, HEALTH_UNCHECKED, 0,
                      "How full the tables are was not checked: the nodes do not accept this "
-                     "identity.");
+                     "identity, or are older than 0.8.0.");
 }
 
 // ---------------------------------------------------------------- links

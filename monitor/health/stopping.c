@@ -86,7 +86,8 @@ static enum health_stop may_stop_in_group(struct inquiry *inquiry) {
                               .context = inquiry->context};
     if (group->members.count == 0) {
         checker_emit(&checker, HEALTH_NEEDED, inquiry->id,
-                     "No node has told who the voters are: see 'conclave status --check'.");
+                     "No node has told who the voters are, and nodes before 0.8.0 cannot: see "
+                     "'conclave status --check'.");
         return HEALTH_STOP_LATER;
     }
     if (!votes(group, inquiry->id) || (own && own->report.status.flags & WIRE_STATUS_RECOVERING))

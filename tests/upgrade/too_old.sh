@@ -32,7 +32,11 @@ cluster_stop 1
 before=$(contents)
 is_refused_start
 if [ "$2" != bft ]; then
-    say "also if its configuration lists only itself"
+    say "a cluster in memory is not told to stop"
+    sed 's/^durability = .*/durability = memory/' "$(cluster_config_file 1)" > "$(cluster_config_file 1).memory"
+    expect 1 in_net timeout "$CLUSTER_PATIENCE" "$NEW/dataplane/conclaved" --config "$(cluster_config_file 1).memory"
+    said 'to 0.8.0 first, one at a time'
+    say "a node is also refused if its configuration lists only itself"
     cluster_wait_leader
     sed -E 's/^(nodes = 1@[^ ,]+).*/\1/' "$(cluster_config_file 1)" > "$(cluster_config_file 1).alone"
     lacks '2@' "$(cluster_config_file 1).alone" || die "it lists others"

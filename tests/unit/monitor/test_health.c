@@ -236,10 +236,17 @@ static void only_a_hold_at_a_served_level_keeps_the_way_back(void **state) {
     member(3)->report.release.flags = WIRE_RELEASE_HOLDS;
     set_level(FEATURE_LEVEL_OLDEST_SERVED);
     expect_findings("note level_held 0;", true);
-    expect_sentence("held at 14, so you can still go back");
+    expect_sentence("held at 14, so you can still go back to release 0.8.0");
     set_level(FEATURE_LEVEL_OLDEST_SERVED - 1);
     expect_findings("note level_held 0;", true);
     expect_sentence("held at 13, but this release needs 14");
+    // Without a leader, a node has not replayed its level yet.
+    set_level(0);
+    for (uint16_t id = 1; id <= 3; id++) member(id)->report.status.role = WIRE_ROLE_FOLLOWER;
+    char texts[1000] = "";
+    picture_complete(&picture, groups, NOW_NS, WALL_S);
+    health_evaluate(&picture.cluster, add_text, texts);
+    assert_null(strstr(texts, "held at"));
 }
 
 static void a_release_without_a_served_level_is_too_old_at_any_level(void **state) {
@@ -248,7 +255,9 @@ static void a_release_without_a_served_level_is_too_old_at_any_level(void **stat
     expect_findings("", true);
     member(3)->report.release.level_newest = FEATURE_LEVEL_OLDEST_SERVED - 1;
     expect_findings("problem release_too_old 3;", true);
-    expect_sentence("upgrade all nodes to 0.8.0 first");
+    expect_sentence("upgrade all nodes to 0.8.0 first, or stop them all");
+    member(3)->report.status.flags |= WIRE_STATUS_MEMORY;
+    expect_sentence("upgrade all nodes to 0.8.0 first, one at a time");
 }
 
 static void contradictions_stop_all_nodes(void **state) {
