@@ -8,7 +8,7 @@ static const struct option_spec etcd_specs[] = {
     {0, "mirror-prefix", "PREFIX", OPTION_TEXT, AT(mirror_prefix), 0, 0,
      "the [mirror] prefix of the gateways that will serve the keys (default: none)"},
     {0, "overwrite", NULL, OPTION_FLAG, AT(options.overwrite), 0, 0,
-     "replace keys that have another value or lease in the cluster"},
+     "replace keys that have another value or lease in the cluster, and bring back deleted ones"},
     {0, "delete", NULL, OPTION_FLAG, AT(options.delete_others), 0, 0,
      "delete all keys of the cluster that have the prefixes and that etcd lacks"},
     {0, "keep-leases", "DURATION", OPTION_MS, AT(options.keep_leases_ms), 0, CONCLAVE_TTL_MS_MAX,
@@ -34,7 +34,8 @@ static const struct option_spec zookeeper_specs[] = {
     {0, "mirror-prefix", "PREFIX", OPTION_TEXT, AT(mirror_prefix), 0, 0,
      "their [mirror] prefix (default: none)"},
     {0, "overwrite", NULL, OPTION_FLAG, AT(options.overwrite), 0, 0,
-     "replace znodes that have other data, another ACL or another stat in the cluster"},
+     "replace znodes that have other data, another ACL or another stat in the cluster, and bring "
+     "back deleted ones"},
     {0, "delete", NULL, OPTION_FLAG, AT(options.delete_others), 0, 0,
      "delete the cluster's znodes in the imported tree that ZooKeeper lacks"},
     {0, "dry-run", NULL, OPTION_FLAG, AT(options.dry_run), 0, 0,
@@ -62,7 +63,8 @@ const struct subcommand subcommand_import_etcd = {
         "etcd's clients first. The command only reads etcd, at one revision, and keeps the ids "
         "of leases and the order in which keys were created and last changed. Then it compares "
         "both sides, and lists the users and roles that you must create.\n\n"
-        "It writes nothing if the cluster is too small, or has a key with another value. After "
+        "It writes nothing if the cluster is too small, has a key with another value, or lacks "
+        "a key of an earlier import. After "
         "an interruption, run it again. Meanwhile a copy of the data is in a nameless file in "
         "TMPDIR, or else in /var/tmp. --timeout applies to both sides, and is 30s by default.\n\n"
         "It needs the program conclave-import, which comes with conclave-gateway.",
@@ -85,7 +87,8 @@ const struct subcommand subcommand_import_zookeeper = {
         "It leaves out ephemeral znodes and quotas. Containers and znodes with a TTL become "
         "persistent. It needs the permission to read each znode, and ADMIN for those with a digest "
         "in their ACL.\n\n"
-        "It writes nothing if the cluster is too small, or has another znode at the same path. "
+        "It writes nothing if the cluster is too small, has another znode at the same path, or "
+        "lacks a znode of an earlier import. "
         "After an interruption, run it again. Meanwhile a copy of the data is in a nameless file "
         "in TMPDIR, or else in /var/tmp. --timeout applies to both sides, and is 30s by "
         "default.\n\n"

@@ -51,6 +51,7 @@ static enum internal_kind kind_of_shared(const struct conclave_entry *key) {
     if (key->name[1] == WIRE_SHARED_OWN)
         return rest.bytes[0] == 'g' && has_id && is_bound ? INTERNAL_GATEWAY : INTERNAL_OTHER;
     if (rest.bytes[0] == 't' && rest.length == 1) return INTERNAL_CLOCK;
+    if (rest.bytes[0] == 'i' && has_id) return INTERNAL_IMPORT;
     if (!has_id || key->deadline_ms == 0) return INTERNAL_OTHER;
     if (rest.bytes[0] == 'm') return INTERNAL_MARKER;
     return rest.bytes[0] == 'r' ? INTERNAL_TRANSFER : INTERNAL_OTHER;
@@ -92,8 +93,8 @@ enum internal_kind internal_kind_of(const struct conclave_entry *key) {
 
 const char *internal_kind_name(enum internal_kind kind) {
     static const char *const names[INTERNAL_KINDS] = {
-        "lease", "gateway", "marker",  "subscribers", "compaction", "clock", "loan",
-        "bid",   "message", "session", "znode",       "consul",     "delay", "other"};
+        "lease",   "gateway", "marker", "subscribers", "compaction", "clock",  "loan", "bid",
+        "message", "session", "znode",  "consul",      "delay",      "import", "other"};
     return names[kind];
 }
 

@@ -130,6 +130,7 @@ enum internal_kind {
     INTERNAL_ZNODE,       // the record of a node of ZooKeeper, or a part of its ACL
     INTERNAL_CONSUL,      // the record of an entry of Consul, with its flags and its lock
     INTERNAL_DELAY,       // the lock-delay of an entry of Consul
+    INTERNAL_IMPORT,      // the record of a complete import
     INTERNAL_OTHER,       // no gateway writes such a key
     INTERNAL_KINDS
 };

@@ -21,10 +21,13 @@ static const char *usage_problem(const struct cli *cli, const struct import_opti
     return NULL;
 }
 
+static bool is_empty(const char *option) { // as from a variable that is not set
+    return option != NULL && option[0] == 0;
+}
+
 static int run_import(struct cli *cli, struct args *args) {
     bool is_etcd = cli->subcommand == &subcommand_import_etcd;
-    struct import_arguments given = {
-        {is_etcd ? IMPORT_ETCD : IMPORT_ZOOKEEPER}, is_etcd ? "" : "zookeeper/", ""};
+    struct import_arguments given = {{is_etcd ? IMPORT_ETCD : IMPORT_ZOOKEEPER}};
     struct import_options *options = &given.options;
     struct words words;
     int ends = cli_read(cli, args, &given, &words);
@@ -32,8 +35,14 @@ static int run_import(struct cli *cli, struct args *args) {
     options->endpoints = words.count > 0 ? words.word[0]
                          : is_etcd       ? getenv("ETCDCTL_ENDPOINTS")
                                          : NULL;
-    if (!key_name_read(given.prefix, true, &options->prefix) ||
-        !key_name_read(given.mirror_prefix, true, &options->mirror_prefix))
+    if (options->delete_others && (is_empty(given.prefix) || is_empty(given.mirror_prefix)))
+        return usage_error("A prefix is empty, so --delete could remove any key of the cluster. "
+                           "Nothing was changed. If you mean that, leave the empty option out.");
+    if (!key_name_read(given.prefix
+                           ?: is_etcd ? ""
+                                      : "zookeeper/",
+                       true, &options->prefix) ||
+        !key_name_read(given.mirror_prefix ?: "", true, &options->mirror_prefix))
         return EXIT_USAGE;
     const char *problem = usage_problem(cli, options);
     if (problem != NULL) return usage_error("%s", problem);

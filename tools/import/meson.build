@@ -3,8 +3,8 @@ import_uses = [gateway_znodes_dep, engine_dep, etcd_messages_dep, grpc_dep, clie
 inc_import = [include_directories('shared'), inc_cli]
 gateway_import_dep = declare_dependency(dependencies: import_uses, include_directories: ['.', inc_import],
   link_with: static_library('gateway_import',
-    'shared/console.c', 'shared/key_walk.c', 'shared/report.c', 'shared/room.c', 'shared/scratch.c', 'shared/target.c',
-    'shared/writer.c',
+    'shared/console.c', 'shared/earlier.c', 'shared/key_walk.c', 'shared/report.c', 'shared/room.c', 'shared/scratch.c',
+    'shared/target.c', 'shared/writer.c',
     'etcd/accounts.c', 'etcd/copy.c', 'etcd/events.c', 'etcd/extras.c', 'etcd/from_etcd.c', 'etcd/grants.c',
     'etcd/leases.c', 'etcd/order.c', 'etcd/pages.c', 'etcd/renewer.c', 'etcd/replay.c', 'etcd/revisions.c',
     'etcd/source.c', 'etcd/spool.c', 'etcd/summary.c', 'etcd/survey.c',

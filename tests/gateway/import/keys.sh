@@ -64,9 +64,16 @@ move 0 --delete
 reports '.written == 0 and .deleted == 1'
 sides_are_equal
 
-headline "a key that is missing in the middle gets its place again"
-new del "$long" > /dev/null
+headline "a deleted key comes back only if it is asked for, and then gets its place again"
+old put newest 1 > /dev/null
 move 0
+new del newest > /dev/null
+move 11 && said 'add --overwrite'
+move 11 --prefix newest
+move 2 --prefix '' --overwrite --delete
+prints '' new get newest
+new del "$long" > /dev/null
+move 0 --overwrite
 sides_are_equal
 expect 0 conclave import etcd "$SOURCE" --mirror-prefix part/ --prefix t/
 said '^imported keys=2 bytes=8 leases=0 '

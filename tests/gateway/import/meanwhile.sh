@@ -74,7 +74,7 @@ nft 'add table ip loss; add chain ip loss in { type filter hook input priority 0
 kills_an_import() { # false if the import has ended before
     local status=0
     has_no_keys lossy/ || expect 0 conclave del lossy/ --prefix --atomic
-    "$BIN/client/conclave" import etcd "$SOURCE" &> /dev/null &
+    "$BIN/client/conclave" import etcd "$SOURCE" --overwrite &> /dev/null &
     eventually "the first keys" has_keys lossy/
     kill -KILL $! 2> /dev/null || true
     wait $! 2> /dev/null || status=$?
@@ -84,7 +84,7 @@ eventually "an import that still runs" kills_an_import
 imports 0 "$SOURCE" --mirror-prefix copy/ --prefix lossy/
 reports '.commits_repeated > 0'
 conclave del copy/ --prefix --atomic > /dev/null
-imports 0 "$SOURCE"
+imports 0 "$SOURCE" --overwrite
 nft flush ruleset
 sides_are_equal
 

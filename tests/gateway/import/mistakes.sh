@@ -41,7 +41,7 @@ scripted 0 0: 0: 8 $no_keys 0: 0: # etcd finds a page too long to send
 headline "it says how large the cluster must be, and that is enough"
 move 8
 keys=$(least keys) pieces=$(least pieces)
-equal "$keys" 508 "the keys that it needs"
+equal "$keys" 509 "the keys that it needs"
 prints '' conclave get '' --prefix --keys-only
 limit "$keys" "$pieces"
 has_room() { conclave import etcd "$SOURCE" --mirror-prefix '{a}/' --dry-run > /dev/null 2>&1; }

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <glib.h>
 
+#include "earlier.h"
 #include "etcd/events.h"
 #include "etcd/order.h"
 #include "machine/keys/keys.h"
@@ -89,12 +90,36 @@ static void room_is_counted_as_the_nodes_count_it(void **state) {
     }
 }
 
+// `keys` has a letter for each key in the order of the import: a capital if the cluster has it. The
+// letter also says when the key was created. A record covers the keys up to `recorded`.
+static bool finds_deleted(const char *keys, char recorded) {
+    struct earlier earlier = {.records = g_array_new(FALSE, FALSE, sizeof(struct earlier_record))};
+    g_array_append_vals(earlier.records, &(struct earlier_record){{"in/", 3}, (uint64_t)recorded}, 1);
+    for (; *keys != 0; keys++)
+        earlier_note(&earlier, bytes_of_text("in/key"), (uint64_t)g_ascii_tolower(*keys),
+                     g_ascii_isupper(*keys));
+    bool found = earlier_has_deleted_keys(&earlier);
+    earlier_free(&earlier);
+    return found;
+}
+
+static void deleted_keys_are_told_from_those_never_imported(void **state) {
+    assert_false(finds_deleted("abc", 0));
+    assert_false(finds_deleted("CAbd", 0));  // it was interrupted
+    assert_false(finds_deleted("AdBc", 0));  // and the source has got a key since
+    assert_true(finds_deleted("AbCd", 0));   // and a client has deleted one
+    assert_false(finds_deleted("AcB", 'b')); // it was complete, and the source has got a key
+    assert_true(finds_deleted("ABc", 'c'));
+    assert_true(finds_deleted("abc", 'c'));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(events_come_sorted_from_many_runs),
         cmocka_unit_test(an_import_continues_at_the_first_event_out_of_place),
         cmocka_unit_test(a_shortage_names_the_setting),
         cmocka_unit_test(room_is_counted_as_the_nodes_count_it),
+        cmocka_unit_test(deleted_keys_are_told_from_those_never_imported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

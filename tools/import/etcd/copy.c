@@ -19,7 +19,8 @@ static void on_key(void *context, const struct etcd_key *key) {
     } else if (copy->left_out++ < DIFFERENCES_NAMED) {
         g_autofree char *name = shown_name(key->name);
         import_warn("The key '%s' is left out, because etcd does not know its lease. If etcd still "
-                    "has the key, put it again without a lease, and repeat the command.",
+                    "has the key, put it again without a lease, and repeat the command with "
+"--overwrite.",
                     name);
     }
 }

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "differences.h"
+#include "earlier.h"
 #include "etcd.pb-c.h"
 #include "events.h"
 #include "grpc.h"
@@ -217,8 +218,9 @@ struct import_survey {
 };
 
 // Replaces the differences of the kinds MISSING, CONTENT, ORDER and TOO_LARGE, and adds what the
-// writes would take to `need`.
+// writes would take to `need`. Notes each key in `earlier`.
 struct import_survey survey_run(struct target *target, struct copy *copy, const char *phase,
-                                struct differences *differences, struct room_need *need);
+                                struct differences *differences, struct room_need *need,
+                                struct earlier *earlier);
 
 #endif

@@ -14,6 +14,7 @@ struct import {
     struct target target;
     struct copy copy;
     struct room_need need;
+    struct earlier earlier;
     struct import_survey survey;
     struct import_report report;
 };
@@ -24,7 +25,7 @@ static uint64_t count_of(const struct import *import, enum difference kind) {
 
 static void compare_with_cluster(struct import *import, const char *phase) {
     import->survey = survey_run(&import->target, &import->copy, phase, &import->report.differences,
-                                &import->need);
+                                &import->need, &import->earlier);
 }
 
 // Prints the report, and then the error if there is one. Returns `status`.
@@ -41,6 +42,7 @@ static int conclude(struct import *import, const char *result, enum exit_status 
 
 static char *find_shortage(struct import *import) {
     revisions_count_room(&import->target, &import->need);
+    earlier_count_room(&import->target, &import->earlier, &import->need);
     if (import->options->delete_others) import->need.keys -= (int64_t)import->survey.extras;
     return target_find_shortage(&import->target, &import->need);
 }
@@ -60,6 +62,10 @@ static int check(struct import *import) {
         return conclude(import, "refused", EXIT_CONFLICT, "conflict",
                         "The cluster has keys with another value or lease than etcd. Nothing was "
                         "written. To replace them, add --overwrite.");
+    if (earlier_has_deleted_keys(&import->earlier) && !import->options->overwrite)
+        return conclude(import, "refused", EXIT_CONFLICT, "conflict",
+                        "The cluster lacks keys of an earlier import, so its clients have deleted "
+                        "them. Nothing was written. To bring them back, add --overwrite.");
     g_autofree char *shortage = find_shortage(import);
     if (shortage == NULL) return EXIT_DONE;
     return conclude(import, "refused", EXIT_REFUSED, "full", shortage);
@@ -90,6 +96,7 @@ static void write_all(struct import *import) {
     report->overwritten = count_of(import, DIFFERENCE_CONTENT);
     if (import->survey.write_from != 0)
         report->written = replay_run(target, &import->copy, import->survey.write_from);
+    earlier_write(target, &import->earlier, (uint64_t)import->copy.revision);
 }
 
 static int move_in(struct import *import) {
@@ -139,6 +146,7 @@ int from_etcd_run(struct cli *cli, const struct import_options *options) {
         import_warn("etcd has no keys to import. If it should, check the URLs and --prefix.");
     import.report.accounts = accounts_read(source, import.target.mirror_prefix);
     grants_find(&import.target, &import.copy.leases, &import.need);
+    import.earlier = earlier_read(&import.target, source_cluster(source));
     struct renewer *renewer = writes && import.copy.leases.wanted->len > 0
                                   ? renewer_start(&import.target, &import.copy.leases)
                                   : NULL;
@@ -150,6 +158,7 @@ int from_etcd_run(struct cli *cli, const struct import_options *options) {
     if (renewer != NULL) renewer_stop(renewer);
     differences_clear(&import.report.differences);
     json_decref(import.report.accounts);
+    earlier_free(&import.earlier);
     copy_free(&import.copy);
     source_close(source);
     return status;

@@ -19,6 +19,7 @@ struct surveyor {
     struct target *target;
     struct differences *differences;
     struct room_need *need;
+    struct earlier *earlier;
     size_t step_bytes; // any key can share its revision with others, and so need an upload
     struct order_check order;
     uint64_t found;      // keys
@@ -53,6 +54,14 @@ static void start_look(struct key_look *look) {
     target_started(look->target,
                    conclave_key_get_start(look->target->handle, look->key.name.data,
                                           look->key.name.length, flags, on_entry, look));
+}
+
+// A key whose lease has ended in the cluster was not deleted, and returns only for one TTL.
+static void note_creation(struct surveyor *surveyor, const struct key_look *look) {
+    const struct etcd_key *from = look->key.source;
+    if (look->event.revision != from->created || (from->lease != 0 && look->key.lease == 0)) return;
+    earlier_note(surveyor->earlier, stored_bytes(&look->key.name), (uint64_t)from->created,
+                 look->event.cluster.created != 0);
 }
 
 static void compare_key(struct surveyor *surveyor, const struct key_look *look) {
@@ -94,11 +103,12 @@ static uint32_t fill(struct key_look *looks, struct target *target, struct copy 
 }
 
 struct import_survey survey_run(struct target *target, struct copy *copy, const char *phase,
-                                struct differences *differences, struct room_need *need) {
+                                struct differences *differences, struct room_need *need,
+                                struct earlier *earlier) {
     static const enum difference kinds[] = {DIFFERENCE_MISSING, DIFFERENCE_CONTENT,
                                             DIFFERENCE_ORDER, DIFFERENCE_TOO_LARGE};
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) differences_forget(differences, kinds[i]);
-    struct surveyor surveyor = {target, differences, need};
+    struct surveyor surveyor = {target, differences, need, earlier};
     surveyor.source_is_ours = source_cluster(copy->source) == conclave_cluster(target->handle);
     g_autofree struct key_look *looks = g_new(struct key_look, TARGET_OPERATIONS);
     uint64_t keys = key_walk_count(target, 0), done = 0;
@@ -110,6 +120,7 @@ struct import_survey survey_run(struct target *target, struct copy *copy, const 
         for (uint32_t i = 0; i < count && (keys > 0 || done + i == 0); i++) start_look(&looks[i]);
         target_wait(target, WHAT);
         for (uint32_t i = 0; i < count; i++) {
+            note_creation(&surveyor, &looks[i]);
             compare_key(&surveyor, &looks[i]);
             stored_key_clear(&looks[i].key);
         }

@@ -92,6 +92,17 @@ static void count_room(struct tree_prober *prober, const struct key_probe *probe
     if (commit_bytes > WIRE_VALUE_MAX) prober->upload_bytes += commit_bytes + 2 * WIRE_VALUE_MAX;
 }
 
+// With a slash at its end, the top of a subtree has the prefix of its import.
+static void note_znode(struct earlier *earlier, const struct key_probe *probes, bool exists) {
+    const struct znode *znode = probes[STORED_RECORD].key->source;
+    uint8_t room[WIRE_NAME_MAX];
+    if (znode->is_above) return;
+    earlier_note(earlier,
+                 names_join(stored_bytes(&probes[STORED_DATA].key->name), bytes_of_text("/"), room,
+                            sizeof room),
+                 znode->stat.created, exists);
+}
+
 static void compare_znode(struct tree_prober *prober, const struct key_probe *probes,
                           size_t count) {
     struct tree_comparison *comparison = prober->comparison;
@@ -100,6 +111,7 @@ static void compare_znode(struct tree_prober *prober, const struct key_probe *pr
     struct znode_plan *plan = &comparison->plans[znode->number];
     enum difference why;
     verdict_reach(znode, &found, comparison->is_exact, plan, &why);
+    note_znode(comparison->earlier, probes, found.has_record);
     for (size_t i = 0; i < count && !znode->is_above; i++) prober->found += probes[i].value != NULL;
     if (!plan->is_due) return;
     comparison->due++;

@@ -17,6 +17,7 @@ struct tree_import {
     struct tree_copy copy;
     struct tree_comparison comparison;
     struct differences differences;
+    struct earlier earlier;
     struct written written, deleted;
     uint64_t overwritten;
 };
@@ -139,6 +140,12 @@ static int check(struct tree_import *import) {
         return conclude(import, "refused", EXIT_CONFLICT, "conflict",
                         "The cluster has znodes with other data, another ACL or another stat than "
                         "ZooKeeper. Nothing was written. To replace them, add --overwrite.");
+    if (earlier_has_deleted_keys(&import->earlier) && !options->overwrite)
+        return conclude(
+            import, "refused", EXIT_CONFLICT, "conflict",
+            "The cluster lacks znodes of an earlier import, so its clients have deleted "
+            "them. Nothing was written. To bring them back, add --overwrite.");
+    earlier_count_room(&import->target, &import->earlier, &comparison->need);
     if (options->delete_others) surplus_count_room(comparison->surplus, &comparison->need);
     g_autofree char *shortage = target_find_shortage(&import->target, &comparison->need);
     if (shortage == NULL) return EXIT_DONE;
@@ -170,6 +177,7 @@ static int write_and_verify(struct tree_import *import) {
     import->overwritten = count_of(import, DIFFERENCE_CONTENT);
     import->written =
         storing_write(&import->target, &import->layout, &import->copy.znodes, comparison->plans);
+    earlier_write(&import->target, &import->earlier, import->copy.newest);
     comparison_run(comparison, "comparing");
     crawl_find_changes(import->ensemble, &import->copy, &import->differences);
     if (comparison->due > 0 || (deletes && comparison->surplus->len > 0))
@@ -199,18 +207,21 @@ int from_zookeeper_run(struct cli *cli, const struct import_options *options) {
     import.copy = crawl_copy(import.ensemble, &import.differences);
     if (import.copy.own == 0 && count_of(&import, DIFFERENCE_TOO_LARGE) == 0)
         import_warn("ZooKeeper has no znodes to import. If it should, check the servers.");
+    import.earlier = earlier_read(&import.target, 0);
     import.comparison = (struct tree_comparison){&import.target,
                                                  &import.layout,
                                                  &import.copy.znodes,
                                                  ensemble_top(import.ensemble),
                                                  options->compare || options->delete_others,
-                                                 &import.differences};
+                                                 &import.differences,
+                                                 &import.earlier};
     comparison_run(&import.comparison, options->compare ? "comparing" : "checking");
     int status = options->compare   ? only_compare(&import)
                  : options->dry_run ? run_dry(&import)
                                     : write_and_verify(&import);
     comparison_clear(&import.comparison);
     differences_clear(&import.differences);
+    earlier_free(&import.earlier);
     crawl_free(&import.copy);
     ensemble_free(import.ensemble);
     return status;

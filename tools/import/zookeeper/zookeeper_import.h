@@ -4,6 +4,7 @@
 
 #include "common/bytes.h"
 #include "differences.h"
+#include "earlier.h"
 #include "import.h"
 #include "questions.h"
 #include "scratch.h"
@@ -109,6 +110,7 @@ struct tree_comparison {
     struct bytes top; // the root of the imported subtree
     bool is_exact;    // the cluster's tree is to be nothing but the copy
     struct differences *differences;
+    struct earlier *earlier; // each znode is noted there
     // What the last run has found. Start with zeros.
     struct znode_plan *plans; // for each znode
     uint64_t due;             // the number of plans that are due

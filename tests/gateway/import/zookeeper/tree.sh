@@ -125,6 +125,12 @@ move 0 --delete && reports '.deleted == 2 and .overwritten == 0'
 equal "$(conclave get new/zk/native)" mine "a key that is no znode"
 trees_are_equal
 
+headline "a deleted znode comes back only if it is asked for"
+new '("delete", "/stray")' > /dev/null
+move 11 && said 'To bring them back' && reports '.differences.missing.znodes == ["/stray"]'
+TOP=/stray move 11
+move 0 --overwrite --delete
+
 headline "sequence numbers go on, and clients can work"
 znodes sequences $OLD > "$CLUSTER_DIR/old"
 znodes sequences $NEW_PORT > "$CLUSTER_DIR/new"
