@@ -93,6 +93,7 @@ const struct subcommand_entry all_subcommands[] = {
     {NULL, &subcommand_wal_inspect},
     {NULL, &subcommand_cluster_inspect},
     {NULL, &subcommand_cluster_recover},
+    {NULL, &subcommand_cluster_open_locks},
     {"This program", &subcommand_shell},
     {NULL, &subcommand_help},
     {NULL, NULL},

@@ -25,6 +25,6 @@ extern const struct subcommand subcommand_lock, subcommand_locks, subcommand_rel
     subcommand_upgrade_status, subcommand_upgrade_confirm, subcommand_member_ok_to_stop,
     subcommand_proof_get, subcommand_proof_verify, subcommand_gateway_list,
     subcommand_gateway_forget, subcommand_internal_list, subcommand_internal_del,
-    subcommand_credentials_show, subcommand_cluster_init;
+    subcommand_credentials_show, subcommand_cluster_init, subcommand_cluster_open_locks;
 
 #endif

@@ -27,9 +27,9 @@ static struct backup_download *new_download(conclave_t *handle) {
 
 static bool write_block(conclave_t *handle, struct conclave_backup_sink *backup, uint64_t offset,
                         const void *block, uint32_t bytes) {
-    uint32_t depth = handle->background ? background_leave(handle->background) : 0;
+    const struct handle_absence absence = handle_step_out(handle);
     bool written = backup->write(backup->context, offset, block, bytes);
-    if (handle->background) background_return(handle->background, depth);
+    handle_step_in(absence);
     return written;
 }
 
@@ -97,6 +97,13 @@ enum conclave_status conclave_backup(conclave_t *handle, struct conclave_backup_
 enum conclave_status conclave_backup_saved(conclave_t *handle, uint64_t taken_s) {
     const struct engine_call call = {.op = WIRE_OP_BACKUP_SAVED, .taken_s = taken_s};
     return (enum conclave_status)blocking_request(handle, &call, NULL, 0).status;
+}
+
+enum conclave_status conclave_open_locks(conclave_t *handle, uint64_t *left_ms) {
+    const struct engine_call call = {.op = WIRE_OP_OPEN_LOCKS};
+    const struct engine_result result = blocking_request(handle, &call, NULL, 0);
+    if (left_ms != NULL) *left_ms = result.status == WIRE_OK ? result.remaining_ms : 0;
+    return (enum conclave_status)result.status;
 }
 
 // ---------------------------------------------------------------- without a leader

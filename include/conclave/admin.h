@@ -134,6 +134,11 @@ enum conclave_status conclave_backup_without_leader(conclave_t *handle,
 // check knows of it. `taken_s` is when it began, in seconds since 1970.
 enum conclave_status conclave_backup_saved(conclave_t *handle, uint64_t taken_s);
 
+// Ends the lock-delay of a restore or recovery in the handle's group. `left_ms`, unless it is NULL,
+// gets the time that was left: 0 if the locks were open. CONCLAVE_BAD_REQUEST: the cluster is below
+// feature level 15.
+enum conclave_status conclave_open_locks(conclave_t *handle, uint64_t *left_ms);
+
 #ifdef __cplusplus
 }
 #endif
