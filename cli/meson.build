@@ -31,7 +31,7 @@ cli_deps = [dependency('jansson', required: server), dependency('libedit', requi
 cli_main_source = files('main.c')
 if server
   cli_tools_sources = tune_sources + processor_check_source + files('tools_main.c', 'base/network_dpdk.c',
-    'offline/capture.c', 'offline/capture_pipe.c', 'offline/cluster.c', 'offline/cluster_files.c',
+    'offline/capture.c', 'offline/capture_pipe.c', 'offline/choices.c', 'offline/cluster.c', 'offline/cluster_files.c',
     'offline/credentials.c', 'offline/dev.c', 'offline/doctor.c', 'offline/gateway_files.c',
     'offline/rotate.c', 'offline/running_cluster.c', 'offline/snapshot.c', 'offline/undone.c',
     'offline/upgrade_hold.c', 'offline/wal.c')

@@ -99,24 +99,41 @@ const struct subcommand subcommand_cluster_inspect = {
 
 // ---------------------------------------------------------------- backups and recovery
 
-// Options of `snapshot restore` and `cluster recover`. `offset` is that of a uint64_t.
-#define LOCK_DELAY_OPTION(offset)                                                                  \
+// Options of `snapshot restore` and `cluster recover`, for the member `loss` of this type.
+#define LOSS_OPTIONS(type)                                                                         \
+    {0,                                                                                            \
+     "lock-delay",                                                                                 \
+     "DURATION",                                                                                   \
+     OPTION_MS,                                                                                    \
+     offsetof(type, loss.lock_delay_ms),                                                           \
+     0,                                                                                            \
+     RECOVERY_CLOSED_MS_MAX,                                                                       \
+     "required: the new cluster grants no lock for this time. Give the longest TTL of a lock "     \
+     "that "                                                                                       \
+     "may still be held, or 0s"},                                                                  \
+        {0,                                                                                        \
+         "revoke-credentials",                                                                     \
+         NULL,                                                                                     \
+         OPTION_FLAG,                                                                              \
+         offsetof(type, loss.revokes),                                                             \
+         0,                                                                                        \
+         0,                                                                                        \
+         "revoke all credentials of clients and administrators that were issued so far"},          \
+        {0,                                                                                        \
+         "keep-credentials",                                                                       \
+         NULL,                                                                                     \
+         OPTION_FLAG,                                                                              \
+         offsetof(type, loss.keeps),                                                               \
+         0,                                                                                        \
+         0,                                                                                        \
+         "accept credentials that were revoked after the data was written. A secure cluster "      \
+         "needs one "                                                                              \
+         "of these two options"},                                                                  \
     {                                                                                              \
-        0, "lock-delay", "DURATION", OPTION_MS, offset, 0, RECOVERY_CLOSED_MS_MAX,                 \
-            "the new cluster grants no lock for this time. Give the longest TTL of the clients "   \
-            "that keep running"                                                                    \
-    }
-#define ABOVE_OPTION(offset)                                                                       \
-    {                                                                                              \
-        0, "above", "TOKEN", OPTION_NUMBER, offset, 0, NUMBER_CLOCK_MAX,                           \
-            "continue above this token or revision. Needed if the old nodes have warned that "     \
-            "their tokens are ahead of the clock"                                                  \
-    }
-// `offset` is that of a bool.
-#define REVOKE_OPTION(offset)                                                                      \
-    {                                                                                              \
-        0, "revoke-credentials", NULL, OPTION_FLAG, offset, 0, 0,                                  \
-            "revoke all credentials of clients and administrators that were issued so far"         \
+        0, "above", "TOKEN", OPTION_NUMBER, offsetof(type, loss.above), 0, NUMBER_CLOCK_MAX,       \
+            "continue above this recent token or revision. Required with small numbers, or if "    \
+            "the tokens "                                                                          \
+            "are ahead of the clock"                                                               \
     }
 
 #define AT(field) offsetof(struct recover_options, field)
@@ -124,11 +141,9 @@ static const struct option_spec recover_specs[] = {
     {0, "nodes", "ID,...", OPTION_TEXT, AT(nodes_text), 0, 0,
      "ids of the new cluster's nodes (default: the same as before). A cluster of this node alone "
      "works at once"},
-    LOCK_DELAY_OPTION(AT(lock_delay_ms)),
-    ABOVE_OPTION(AT(above)),
+    LOSS_OPTIONS(struct recover_options),
     {0, "small-numbers", NULL, OPTION_FLAG, AT(has_small_numbers), 0, 0,
-     "do not take the next token from the date, for a cluster with [cluster] small_numbers"},
-    REVOKE_OPTION(AT(revokes)),
+     "do not take the next token from the date, even if the data has tokens of 16 digits"},
     {0, "dry-run", NULL, OPTION_FLAG, AT(dry_run), 0, 0,
      "only show what the directory has and what would be missing"},
     {0, "yes", NULL, OPTION_FLAG, AT(yes), 0, 0, "do not ask for confirmation"},
@@ -139,13 +154,16 @@ const struct subcommand subcommand_cluster_recover = {
     .words = "DIR",
     .summary = "after the loss of most disks: start a new cluster with the data of one node",
     .options = recover_specs,
-    .help = "DIR is the data directory of a stopped node. No other node is contacted. The new "
-            "cluster has everything in the directory: keys, decisions, locks, leases and sessions. "
-            "New tokens and revisions are far above the old ones, so fencing still works. The "
-            "other nodes must start with empty data directories. If the power fails during the "
-            "recovery, run the command again.",
+    .help =
+        "DIR is the data directory of a stopped node. No other node is contacted. The new "
+        "cluster has everything in the directory: keys, decisions, locks, leases and sessions. "
+        "New tokens and revisions are above the old ones, so fencing still works, but versions, "
+        "counters and decisions can go back. The "
+        "other nodes must start with empty data directories. If the power fails during the "
+        "recovery, run the command again.",
     .example = "  $ conclave cluster recover /var/lib/conclave/data --dry-run\n"
-               "  $ conclave cluster recover /var/lib/conclave/data --nodes 2\n",
+               "  $ conclave cluster recover /var/lib/conclave/data --lock-delay 1h "
+               "--revoke-credentials\n",
     .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT,
     .program = &program_tools,
     .names = NAMES_DIRECTORIES,
@@ -170,11 +188,10 @@ static const struct option_spec restore_specs[] = {
      "the configuration of the node on this machine"},
     {0, "drop-leases", NULL, OPTION_FLAG, offsetof(struct restore_options, drop_leases), 0, 0,
      "leave out all leases, with their locks, leaderships and keys"},
-    LOCK_DELAY_OPTION(offsetof(struct restore_options, lock_delay_ms)),
-    ABOVE_OPTION(offsetof(struct restore_options, above)),
-    {0, "accept-outdated", NULL, OPTION_FLAG, offsetof(struct restore_options, accepts_outdated), 0,
-     0, "restore a backup that was saved without a leader. It needs --above too"},
-    REVOKE_OPTION(offsetof(struct restore_options, revokes)),
+    LOSS_OPTIONS(struct restore_options),
+    {0, "accept-outdated", NULL, OPTION_FLAG,
+     offsetof(struct restore_options, loss.accepts_outdated), 0, 0,
+     "restore a backup that was saved without a leader"},
     {0},
 };
 const struct subcommand subcommand_snapshot_restore = {
@@ -186,9 +203,11 @@ const struct subcommand subcommand_snapshot_restore = {
             "which must be empty. The "
             "other nodes start with empty directories. Nodes, addresses and the cluster id may "
             "differ from the old ones, but "
-            "the number of groups may not. New tokens and revisions are far above the old ones, so "
-            "fencing still works. FILE can also be a pipe, or - for standard input.",
-    .example = "  $ conclave snapshot restore monday.backup --config /etc/conclave/node.ini\n",
+            "the number of groups may not. New tokens and revisions are above the old ones, so "
+            "fencing still works, but versions, counters and decisions go back. FILE can also be a "
+            "pipe, or - for standard input.",
+    .example = "  $ conclave snapshot restore monday.backup --config node.ini --lock-delay 1h "
+               "--revoke-credentials\n",
     .exits = 1u << EXIT_REFUSED | 1u << EXIT_ABSENT | 1u << EXIT_DAMAGED,
     .program = &program_tools,
     .names = NAMES_FILES,

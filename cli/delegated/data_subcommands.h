@@ -12,16 +12,23 @@ struct capture_options {
     bool strict;
 };
 
-struct recover_options {
+#define LOCK_DELAY_NOT_GIVEN UINT64_MAX
+
+struct loss_options { // what the operator says about all that the data lacks
     uint64_t lock_delay_ms, above;
+    bool revokes, keeps, accepts_outdated;
+};
+
+struct recover_options {
+    struct loss_options loss;
     const char *nodes_text;
-    bool dry_run, yes, revokes, has_small_numbers;
+    bool dry_run, yes, has_small_numbers;
 };
 
 struct restore_options {
+    struct loss_options loss;
     const char *config;
-    bool drop_leases, revokes, accepts_outdated;
-    uint64_t lock_delay_ms, above;
+    bool drop_leases;
 };
 
 extern const struct subcommand subcommand_capture, subcommand_upgrade_hold, subcommand_doctor,

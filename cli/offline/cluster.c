@@ -1,9 +1,8 @@
 // conclave cluster: works with data directories of stopped nodes, when most disks of a cluster are
 // lost. `inspect` shows which directory has the newest log, and `recover` starts a new cluster with
 // the data of one.
-#include <time.h>
-
-#include "offline_internal.h"
+#include "loss.h"
+#include "secure_mark.h"
 
 static enum exit_status report_unusable(const char *directory, enum recovery_result result,
                                         const char *reason) {
@@ -56,7 +55,6 @@ int cluster_inspect_main(struct cli *cli, const struct words *words) {
 
 struct recover {
     struct recover_options given;
-    uint64_t revoked_s;
     const char *directory;
     struct recovery found, made;
     uint16_t nodes[RECOVERY_NODES_MAX];
@@ -159,11 +157,15 @@ static void print_json(const struct recover *r) {
     cli_print(&records, object, "found");
 }
 
+static bool can_ask(void) {
+    return output_manner.format != OUTPUT_JSON && isatty(STDIN_FILENO);
+}
+
 // Returns -1 to continue, or the exit status.
 static int confirm(const struct recover *r) {
     char answer[16] = "";
     if (r->given.yes) return -1;
-    if (output_manner.format == OUTPUT_JSON || !isatty(STDIN_FILENO))
+    if (!can_ask())
         return usage_error(
             "Nothing was changed. To start the new cluster without a question, add --yes.");
     (void)printf("\nStart a new cluster with this data? Type yes: ");
@@ -173,49 +175,62 @@ static int confirm(const struct recover *r) {
     return EXIT_REFUSED;
 }
 
-// The configuration is not at hand, so only the state can show that the cluster is secure.
-static void warn_of_revocations(const struct recovery *found) {
-    bool secure = false;
-    for (uint32_t i = 0; i < found->groups; i++) secure |= found->group[i].knows_identities;
-    if (secure) undone_warn(found->group, found->groups, found->written_s);
+// The configuration is not at hand, so only the directory can show that the cluster is secure.
+static bool is_secure(const struct recover *r) {
+    bool secure = secure_mark_read(r->directory) != SECURE_MARK_NONE;
+    for (uint32_t i = 0; i < r->found.groups; i++) secure |= r->found.group[i].knows_identities;
+    return secure;
+}
+
+static struct loss loss_of(const struct recover *r) {
+    const struct recovery_group *first = &r->found.group[0];
+    return (struct loss){r->given.loss,
+                         r->found.group,
+                         r->found.groups,
+                         r->found.written_s,
+                         .may_be_secure = is_secure(r),
+                         .has_small_numbers =
+                             r->given.has_small_numbers || first->number < NUMBER_SMALL_MAX,
+                         .lacks_yes = !r->given.yes && !can_ask()};
+}
+
+static int run_dry(const struct recover *r, const struct loss *loss) {
+    if (output_manner.format == OUTPUT_JSON)
+        print_json(r);
+    else
+        (void)puts("\nNothing was changed (--dry-run).");
+    choices_preview(loss);
+    return EXIT_DONE;
+}
+
+static int run_recovery(const struct cli *cli, struct recover *r, const struct loss *loss) {
+    char error[RECOVERY_ERROR];
+    enum exit_status chosen = choices_require(cli, loss);
+    int ends = chosen == EXIT_DONE ? confirm(r) : (int)chosen;
+    if (ends >= 0) return ends;
+    struct recovery_plan plan = choices_make_plan(loss);
+    plan.nodes = r->nodes;
+    plan.node_count = r->count;
+    enum recovery_result result = recovery_run(r->directory, &plan, error);
+    if (result == RECOVERY_DONE) result = recovery_inspect(r->directory, &r->made, error);
+    if (result != RECOVERY_DONE) return (int)report_unusable(r->directory, result, error);
+    (output_manner.format == OUTPUT_JSON ? print_json : print_next)(r);
+    undone_tell(loss, &plan);
+    return EXIT_DONE;
 }
 
 int cluster_recover_main(struct cli *cli, struct args *args) {
-    struct recover r = {0};
+    struct recover r = {.given.loss.lock_delay_ms = LOCK_DELAY_NOT_GIVEN};
     struct words words;
     char error[RECOVERY_ERROR];
     int ends = cli_read(cli, args, &r.given, &words);
     if (ends >= 0) return ends;
     r.directory = words.word[0];
-    bool json = output_manner.format == OUTPUT_JSON;
     enum recovery_result result = recovery_inspect(r.directory, &r.found, error);
     if (result != RECOVERY_DONE) return (int)report_unusable(r.directory, result, error);
     if (!take_nodes(&r)) return EXIT_USAGE;
-    if (!json) print_found(&r);
-    if (!r.given.revokes) warn_of_revocations(&r.found);
-    if (!r.given.dry_run) {
-        ends = confirm(&r);
-        if (ends >= 0) return ends;
-        if (r.given.revokes) r.revoked_s = (uint64_t)time(NULL);
-        const struct recovery_plan plan = {r.nodes,
-                                           r.count,
-                                           (uint32_t)r.given.lock_delay_ms,
-                                           r.given.above,
-                                           .revoked_s = r.revoked_s,
-                                           .has_small_numbers = r.given.has_small_numbers};
-        result = recovery_run(r.directory, &plan, error);
-        if (result == RECOVERY_DONE) result = recovery_inspect(r.directory, &r.made, error);
-        if (result != RECOVERY_DONE) return (int)report_unusable(r.directory, result, error);
-    }
-    if (json)
-        print_json(&r);
-    else if (r.given.dry_run)
-        (void)puts("\nNothing was changed (--dry-run).");
-    else
-        print_next(&r);
-    if (!r.given.dry_run && r.given.has_small_numbers) stored_warn_of_small_numbers(r.given.above);
-    if (!r.given.dry_run) stored_warn_of_high_tokens(r.made.group, r.made.groups, r.given.above);
-    if (!r.given.dry_run) stored_warn_of_running_clients(r.given.lock_delay_ms);
-    if (r.revoked_s != 0) undone_tell_all_revoked(r.revoked_s);
-    return EXIT_DONE;
+    const struct loss loss = loss_of(&r);
+    if (output_manner.format != OUTPUT_JSON) print_found(&r);
+    if (is_secure(&r) && !loss.given.revokes) undone_list_revocations(&loss);
+    return r.given.dry_run ? run_dry(&r, &loss) : run_recovery(cli, &r, &loss);
 }

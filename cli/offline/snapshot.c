@@ -1,9 +1,9 @@
 // conclave snapshot: describes a backup, and starts a new cluster with it.
 #include <sys/stat.h>
-#include <time.h>
 
 #include "feature_levels.h"
-#include "offline_internal.h"
+#include "loss.h"
+#include "secure_mark.h"
 
 static enum exit_status read_failed(const char *path, enum recovery_result result,
                                     const char *error) {
@@ -98,47 +98,87 @@ static void tell_level(const struct backup_target *target, const struct backup_s
                   FEATURE_LEVEL_NEWEST);
 }
 
-int snapshot_restore_main(struct cli *cli, struct args *args) {
-    static struct config config;
-    struct restore_options restore = {0};
-    struct backup_summary restored;
-    struct words words;
-    char error[RECOVERY_ERROR];
-    int ends = cli_read(cli, args, &restore, &words);
-    if (ends >= 0) return ends;
-    if (!read_config(restore.config, &config)) return EXIT_USAGE;
-    const struct node_options *node = &config.node;
-    struct backup_target target = {.directory = config.data_dir,
+static struct backup_target target_of(const struct config *config, bool drop_leases) {
+    const struct node_options *node = &config->node;
+    struct backup_target target = {.directory = config->data_dir,
                                    .cluster = node->cluster,
                                    .node = node->id,
                                    .node_count = node->node_count,
-                                   .groups = config.groups,
-                                   .bft = config.consensus.bft,
+                                   .groups = config->groups,
+                                   .bft = config->consensus.bft,
                                    .segment_bytes = node->segment_bytes,
                                    .segment_count = node->segment_count,
-                                   .drop_leases = restore.drop_leases,
-                                   .accepts_outdated = restore.accepts_outdated,
-                                   .closed_ms = (uint32_t)restore.lock_delay_ms,
-                                   .above = restore.above,
-                                   .has_small_numbers = config.has_small_numbers,
-                                   .revoked_s = restore.revokes ? (uint64_t)time(NULL) : 0,
-                                   .user = config.security.user};
+                                   .drop_leases = drop_leases,
+                                   .user = config->security.user};
     for (uint32_t i = 0; i < node->node_count; i++) target.nodes[i] = node->nodes[i].id;
-    enum recovery_result result = backup_restore(words.word[0], &target, &restored, error);
-    if (result != RECOVERY_DONE) return (int)read_failed(words.word[0], result, error);
-    stored_print_backup(words.word[0], &restored);
-    if (output_manner.format != OUTPUT_JSON) print_next(&config);
+    return target;
+}
+
+struct restore {
+    struct restore_options given;
+    const char *path;
+    const struct config *config;
+    struct backup_target target;
+    struct backup_reader reader;
+    struct backup_summary summary;
+};
+
+static void print_restored(const struct restore *r) {
+    stored_print_backup(r->path, &r->summary);
+    if (output_manner.format != OUTPUT_JSON) print_next(r->config);
     (void)fflush(stdout);
-    stored_warn_of_backup(&restored);
-    tell_members(&target, &restored);
-    print_directory_owner(config.data_dir);
-    tell_level(&target, &restored);
-    if (config.has_small_numbers) stored_warn_of_small_numbers(restore.above);
-    stored_warn_of_high_tokens(restored.group, restored.groups, restore.above);
-    stored_warn_of_running_clients(restore.lock_delay_ms);
-    if (restore.revokes)
-        undone_tell_all_revoked(target.revoked_s);
-    else if (config_is_secure(&config))
-        undone_warn(restored.group, restored.groups, restored.taken_s);
+    stored_warn_of_backup(&r->summary);
+    tell_members(&r->target, &r->summary);
+    print_directory_owner(r->config->data_dir);
+    tell_level(&r->target, &r->summary);
+}
+
+static enum exit_status restore_prepared(const struct cli *cli, struct restore *r) {
+    const struct config *config = r->config;
+    char error[RECOVERY_ERROR];
+    if (r->summary.is_secure && !config_is_secure(config) && !config->security.is_open)
+        return fail_with(EXIT_REFUSED, "refused",
+                         "The backup is from a secure cluster, but the node of %s would serve its "
+                         "data to anybody. Nothing was changed. Use a configuration with the "
+                         "cluster's [security] settings, or write [security] open = on.",
+                         r->given.config);
+    const struct loss loss = {r->given.loss,
+                              r->summary.group,
+                              r->summary.groups,
+                              r->summary.taken_s,
+                              .may_be_secure = r->summary.is_secure || config_is_secure(config),
+                              .may_be_outdated = r->summary.may_be_outdated,
+                              .has_small_numbers = config->has_small_numbers};
+    enum exit_status status = choices_require(cli, &loss);
+    if (status != EXIT_DONE) return status;
+    const struct recovery_plan plan = choices_make_plan(&loss);
+    enum recovery_result result = backup_restore(&r->reader, &r->target, plan, &r->summary, error);
+    if (result != RECOVERY_DONE) return read_failed(r->path, result, error);
+    int failure = config_is_secure(config) ? secure_mark_set(config->data_dir) : 0;
+    if (failure != 0)
+        return fail_with(EXIT_SYSTEM, "system",
+                         "%s cannot be marked as secure: %s. Remove it, and repeat the command.",
+                         config->data_dir, strerror(failure));
+    print_restored(r);
+    if (config_is_secure(config) && !loss.given.revokes) undone_list_revocations(&loss);
+    undone_tell(&loss, &plan);
     return EXIT_DONE;
+}
+
+int snapshot_restore_main(struct cli *cli, struct args *args) {
+    static struct config config;
+    struct restore r = {.given.loss.lock_delay_ms = LOCK_DELAY_NOT_GIVEN, .config = &config};
+    struct words words;
+    char error[RECOVERY_ERROR];
+    int ends = cli_read(cli, args, &r.given, &words);
+    if (ends >= 0) return ends;
+    if (!read_config(r.given.config, &config)) return EXIT_USAGE;
+    r.path = words.word[0];
+    r.target = target_of(&config, r.given.drop_leases);
+    enum recovery_result result =
+        backup_prepare_restore(&r.reader, r.path, &r.target, &r.summary, error);
+    if (result != RECOVERY_DONE) return (int)read_failed(r.path, result, error);
+    enum exit_status status = restore_prepared(cli, &r);
+    backup_unmap(&r.reader);
+    return (int)status;
 }

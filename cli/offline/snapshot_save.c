@@ -9,9 +9,10 @@
 #include "offline.h"
 #include "stored.h"
 
-static enum exit_status write_failed(const char *path, const char *error) {
-    return stored_failed(strcmp(path, BACKUP_STANDARD) == 0 ? "Standard output" : path, "",
-                         RECOVERY_FAILED, error);
+static enum exit_status write_failed(const char *path, enum recovery_result result,
+                                     const char *error) {
+    return stored_failed(strcmp(path, BACKUP_STANDARD) == 0 ? "Standard output" : path, "", result,
+                         error);
 }
 
 #define PROGRESS_MS 1000
@@ -113,9 +114,11 @@ static enum exit_status save_groups(struct cli *cli, const char *path, struct sa
     } while (status == CONCLAVE_OK && cli_next_group(cli));
     if (status != CONCLAVE_OK && status != CONCLAVE_CANCELLED)
         return (saving->without_leader ? node_failed : leader_failed)(cli, status);
-    if (status != CONCLAVE_OK ||
-        !backup_finish(saving->writer, conclave_cluster(cli->handle), &summary, saving->error))
-        return write_failed(path, saving->error);
+    enum recovery_result result =
+        status == CONCLAVE_OK
+            ? backup_finish(saving->writer, conclave_cluster(cli->handle), &summary, saving->error)
+            : RECOVERY_FAILED;
+    if (result != RECOVERY_DONE) return write_failed(path, result, saving->error);
     if (!backup_is_standard_output(path)) stored_print_backup(path, &summary);
     stored_warn_of_backup(&summary);
     if (!saving->without_leader) tell_cluster(cli, &summary);
@@ -130,9 +133,10 @@ static int run_save(struct cli *cli, struct args *args) {
     cli->group = NULL; // a backup always has all groups
     enum exit_status status = cli_open(cli);
     if (status != EXIT_DONE) return (int)status;
-    saving.writer = backup_create(words.word[0], saving.without_leader, saving.error);
+    saving.writer = backup_create(words.word[0], saving.without_leader,
+                                  network_has_credentials(&cli->network), saving.error);
     status = saving.writer ? save_groups(cli, words.word[0], &saving)
-                           : write_failed(words.word[0], saving.error);
+                           : write_failed(words.word[0], RECOVERY_FAILED, saving.error);
     if (saving.writer) backup_close(saving.writer);
     return (int)status;
 }
@@ -149,13 +153,13 @@ const struct subcommand subcommand_snapshot_save = {
     .words = "FILE",
     .summary = "save a backup of the running cluster",
     .options = save_options,
-    .help =
-        "The backup has everything that was confirmed before the command began. Each group is "
-        "copied as it was at one "
-        "moment. The cluster serves its clients meanwhile. FILE is replaced only when the new "
-        "backup is complete and "
-        "has been checked. Only its owner can read it. FILE can also be a pipe, or - for standard "
-        "output. Then that gets nothing but the backup.",
+    .help = "The backup has everything that was confirmed before the command began. Each group is "
+            "copied as it was at one "
+            "moment. The cluster serves its clients meanwhile. FILE is replaced only when the new "
+            "backup is complete and "
+            "has been checked, and never if it is a backup of another cluster. "
+            "Only its owner can read it. FILE can also be a pipe, or - for standard "
+            "output. Then that gets nothing but the backup.",
     .example = "  $ conclave snapshot save monday.backup\n"
                "  $ conclave snapshot save - | gzip > monday.backup.gz\n"
                "  $ conclave snapshot save rescue.backup --without-leader\n",

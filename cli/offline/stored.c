@@ -1,4 +1,4 @@
-// Checks and describes data directories, and warns of the risks of a restore. See stored.h.
+// Checks and describes data directories. See stored.h.
 #include "stored.h"
 
 #include <errno.h>
@@ -8,8 +8,6 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-#include "clocks.h"
 
 const char *stored_time_text(int64_t seconds, char text[STORED_TIME_BYTES]) {
     time_t time = (time_t)seconds;
@@ -161,37 +159,4 @@ void stored_print_directory(const char *directory, const struct recovery *found)
         if (found->groups > 1) (void)printf("  group         %u\n", i);
         print_group(&found->group[i]);
     }
-}
-
-void stored_warn_of_small_numbers(uint64_t above) {
-    if (above != 0) return;
-    output_error(
-        "warning",
-        "With small numbers, tokens can repeat those of an earlier restore or recovery. To "
-        "prevent that, repeat this command with a recent token as --above.");
-}
-
-void stored_warn_of_high_tokens(const struct recovery_group *groups, uint32_t count,
-                                uint64_t above) {
-    uint64_t number = 0, date_ns = clock_read_ns(CLOCK_REALTIME);
-    char until[STORED_TIME_BYTES];
-    for (uint32_t i = 0; i < count; i++) number = max_u64(number, groups[i].number);
-    if (number <= number_clock(date_ns) + RECOVERY_SKIP) return;
-    uint64_t until_s = date_ns / SECOND_NS + number_ahead_s(number - RECOVERY_SKIP, date_ns) + 1;
-    output_error("warning",
-                 "The new tokens are ahead of this machine's clock. Until %s, another restore or "
-                 "recovery needs --above %" PRIu64 ".%s",
-                 stored_time_text((int64_t)until_s, until), number,
-                 above != 0 ? ""
-                            : " If the old nodes have warned of a higher token, repeat this "
-                              "command with that token as --above.");
-}
-
-void stored_warn_of_running_clients(uint64_t lock_delay_ms) {
-    if (lock_delay_ms != 0 || output_manner.format == OUTPUT_JSON) return;
-    (void)fflush(stdout);
-    (void)fputs(
-        "\nClients that still run may hold locks that the new cluster does not know. Before you\n"
-        "start the nodes, stop these clients, or wait for their longest TTL.\n",
-        stderr);
 }

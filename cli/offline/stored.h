@@ -22,12 +22,6 @@ enum exit_status stored_failed(const char *path, const char *between, enum recov
 // what open() has just returned for `path`.
 enum exit_status stored_check_node_directory(int directory, const char *path);
 
-// Warns if the new cluster begins further ahead of the clock than the next restore would.
-void stored_warn_of_high_tokens(const struct recovery_group *groups, uint32_t count,
-                                uint64_t above);
-void stored_warn_of_small_numbers(uint64_t above);           // with [cluster] small_numbers
-void stored_warn_of_running_clients(uint64_t lock_delay_ms); // silent if there is a lock delay
-
 void stored_print_directory(const char *directory, const struct recovery *found); // for people
 // Describe a directory with a row of output for each group: all at once, or one by one.
 // stored_add_group() returns the cell "newest".

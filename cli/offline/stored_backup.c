@@ -13,9 +13,23 @@ static const struct column columns[] = {
     {"level", NULL, COLUMN_NUMBER, false},
     {"group", "GROUP", COLUMN_NUMBER, false, true, true},
     {"may_be_outdated", "MAY BE OUTDATED", COLUMN_FLAG, false, true, true},
+    {"uid", NULL, COLUMN_HEX, false},
     {NULL, NULL, COLUMN_TEXT, false},
 };
-enum { FILE_NAME, TAKEN, REVISION, KEYS, LOCKS, LEASES, BYTES, CLUSTER, LEVEL, GROUP, OUTDATED };
+enum {
+    FILE_NAME,
+    TAKEN,
+    REVISION,
+    KEYS,
+    LOCKS,
+    LEASES,
+    BYTES,
+    CLUSTER,
+    LEVEL,
+    GROUP,
+    OUTDATED,
+    UID
+};
 
 void stored_print_backup(const char *path, const struct backup_summary *summary) {
     struct records records;
@@ -28,6 +42,7 @@ void stored_print_backup(const char *path, const struct backup_summary *summary)
         cell_text(&cells[TAKEN], stored_time_text(summary->taken_s, time));
         cell_number(&cells[BYTES], summary->bytes);
         cell_number(&cells[CLUSTER], summary->cluster);
+        if (summary->cluster_uid != 0) cell_number(&cells[UID], summary->cluster_uid);
         if (summary->groups > 1) cell_number(&cells[GROUP], i);
         if (summary->may_be_outdated) cell_number(&cells[OUTDATED], 1);
         if (!summary->is_unread[i] || group->level != 0) cell_number(&cells[LEVEL], group->level);

@@ -1,6 +1,7 @@
 // Reads and checks backup files. See backup_file.h.
 #include <poll.h>
 
+#include "backup_parts.h"
 #include "backup_reader.h"
 #include "recovery_internal.h"
 
@@ -24,6 +25,13 @@ static const char *find_header_fault(const struct backup_header *header, uint64_
                : "has a damaged header: use another copy";
 }
 
+// How many of the bytes after the last snapshot are BACKUP_SECURE_MARK, or else 0.
+static uint64_t mark_bytes(const struct backup_reader *reader) {
+    uint64_t end = backup_stream_offset(reader->header, reader->header->groups);
+    uint64_t bytes = min_u64(reader->bytes - end, BACKUP_MARK_BYTES);
+    return memcmp((const char *)reader->header + end, BACKUP_SECURE_MARK, bytes) == 0 ? bytes : 0;
+}
+
 static const char *find_fault(const struct backup_reader *reader) {
     const struct backup_header *header = reader->header;
     const char *fault = find_header_fault(header, reader->bytes);
@@ -34,8 +42,9 @@ static const char *find_fault(const struct backup_reader *reader) {
             return "is damaged (wrong checksum): use another copy";
     }
     if (fault != NULL) return fault;
+    if (mark_bytes(reader) % BACKUP_MARK_BYTES != 0) return "is incomplete: copy it again";
     // Other bytes may follow: tapes and some archives pad a file.
-    uint64_t end = backup_stream_offset(header, header->groups);
+    uint64_t end = backup_stream_offset(header, header->groups) + mark_bytes(reader);
     bool another = reader->bytes - end >= sizeof header->magic &&
                    memcmp((const char *)header + end, BACKUP_MAGIC, sizeof header->magic) == 0;
     return another ? "contains several backups, because one was appended to another: separate them"
@@ -86,8 +95,8 @@ static bool copy_stream(int from, int to, uint64_t bytes) {
     return true;
 }
 
-// Reads only what the header announces, and the magic number of a second backup, because a stream
-// that is no backup may never end.
+// Reads only what the header announces, the mark, and the magic number of a second backup, because
+// a stream that is no backup may never end.
 static enum recovery_result map_stream(struct backup_reader *reader, int fd, char *error) {
     struct backup_header header;
     int copy = memfd_create("backup", MFD_CLOEXEC);
@@ -98,7 +107,7 @@ static enum recovery_result map_stream(struct backup_reader *reader, int fd, cha
     if (copied && find_header_fault(&header, (uint64_t)got) == NULL)
         copied = copy_stream(fd, copy,
                              backup_stream_offset(&header, header.groups) - sizeof header +
-                                 sizeof header.magic);
+                                 BACKUP_MARK_BYTES + sizeof header.magic);
     enum recovery_result result =
         copied ? backup_map_file(reader, copy, error) : cannot_read(error);
     close(copy);
@@ -134,18 +143,33 @@ void backup_unmap(struct backup_reader *reader) {
 
 // ---------------------------------------------------------------- describing
 
+struct backup_origin backup_origin_of(const struct backup_reader *reader) {
+    const struct backup_header *header = reader->header;
+    if (find_header_fault(header, reader->bytes) != NULL) return (struct backup_origin){0};
+    uint64_t bytes = min_u64(header->streams[0].bytes, reader->bytes - sizeof *header);
+    return (struct backup_origin){true, header->cluster,
+                                  backup_cluster_uid((const uint8_t *)(header + 1), bytes)};
+}
+
 void backup_begin_summary(const struct backup_reader *reader, struct backup_summary *summary) {
     const struct backup_header *header = reader->header;
     *summary =
-        (struct backup_summary){header->cluster, header->taken_s, reader->bytes, header->groups,
-                                .may_be_outdated = header->version == BACKUP_VERSION_OUTDATED};
+        (struct backup_summary){header->cluster,
+                                backup_origin_of(reader).cluster_uid,
+                                header->taken_s,
+                                reader->bytes,
+                                header->groups,
+                                .may_be_outdated = header->version == BACKUP_VERSION_OUTDATED,
+                                .is_secure = mark_bytes(reader) != 0};
 }
 
 bool backup_describe(const struct backup_reader *reader, struct backup_summary *summary,
                      char error[RECOVERY_ERROR]) {
     backup_begin_summary(reader, summary);
-    for (uint32_t i = 0; i < summary->groups; i++)
+    for (uint32_t i = 0; i < summary->groups; i++) {
         if (!backup_describe_group(reader, i, summary, error)) return false;
+        summary->is_secure |= summary->group[i].knows_identities;
+    }
     return true;
 }
 

@@ -19,4 +19,7 @@ struct backup_entry {
 bool backup_next_entry(const struct backup_parts *parts, uint64_t *offset,
                        struct backup_entry *entry);
 
+// The cluster UID in a group's data, of any release, without a state machine. 0: it has none.
+uint64_t backup_cluster_uid(const uint8_t *stream, uint64_t bytes);
+
 #endif

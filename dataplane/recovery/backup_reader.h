@@ -7,17 +7,18 @@
 
 static_assert(RECOVERY_GROUPS_MAX == BACKUP_GROUPS_MAX, "a summary has each group of a backup");
 
-struct backup_reader {
-    const struct backup_header *header; // the start of the mapped file
-    uint64_t bytes;
-};
 // Maps the file and checks all checksums. After RECOVERY_DONE, call backup_unmap().
 enum recovery_result backup_map(struct backup_reader *reader, const char *path,
                                 char error[RECOVERY_ERROR]);
 // The same for a regular file that is already open.
 enum recovery_result backup_map_file(struct backup_reader *reader, int fd,
                                      char error[RECOVERY_ERROR]);
-void backup_unmap(struct backup_reader *reader);
+struct backup_origin {
+    bool is_backup;                // false: the file has no intact header
+    uint64_t cluster, cluster_uid; // UID 0: not known
+};
+// Needs no checked file, and reads only its beginning.
+struct backup_origin backup_origin_of(const struct backup_reader *reader);
 void backup_begin_summary(const struct backup_reader *reader, struct backup_summary *summary);
 // Fills in the whole summary. False, here and below: see `error`.
 bool backup_describe(const struct backup_reader *reader, struct backup_summary *summary,

@@ -2,7 +2,6 @@
 // first group is begun first and finished last, so no node starts from half a restore.
 
 #include "backup_reader.h"
-#include "clocks.h"
 #include "disk.h"
 #include "recovery_internal.h"
 #include "recovery_state.h"
@@ -163,42 +162,50 @@ static bool restore_groups(const struct restoring *r) {
     return good;
 }
 
-enum recovery_result backup_restore(const char *path, const struct backup_target *target,
-                                    struct backup_summary *restored, char error[RECOVERY_ERROR]) {
-    struct backup_reader reader;
-    enum recovery_result result = backup_map(&reader, path, error);
-    if (result != RECOVERY_DONE) return result;
-    backup_begin_summary(&reader, restored);
-    restored->cluster = target->cluster;
-    if (!backup_is_known(&reader, error)) {
-        result = RECOVERY_FAILED;
-    } else if (restored->may_be_outdated && (!target->accepts_outdated || target->above == 0)) {
-        snprintf(error, RECOVERY_ERROR,
-                 "was saved without a leader, and may be outdated. A restore could bring back "
-                 "revoked credentials, and repeat tokens. Nothing was restored. To go on, add "
-                 "--accept-outdated, and --above with the highest token or revision that you know "
-                 "of the old cluster");
-        result = RECOVERY_REFUSED;
-    } else if (restored->groups != target->groups) {
-        snprintf(error, RECOVERY_ERROR, "needs [cluster] groups = %u, and the configuration has %u",
-                 restored->groups, target->groups);
-        result = RECOVERY_REFUSED;
-    }
+static enum recovery_result check_all_unused(const struct backup_target *target, char *error) {
+    enum recovery_result result = RECOVERY_DONE;
     for (uint32_t i = 0; i < target->groups && result == RECOVERY_DONE; i++)
         result = check_unused(target, i, error);
-    if (result == RECOVERY_DONE) {
-        struct restoring r = {&reader,
-                              target,
-                              {target->nodes, target->node_count, target->closed_ms, target->above,
-                               .revoked_s = target->revoked_s,
-                               .has_small_numbers = target->has_small_numbers,
-                               .backup_s = (uint32_t)restored->taken_s},
-                              recovery_new_cluster_uid(error),
-                              restored,
-                              error};
-        recovery_set_dates(&r.plan, restored->taken_s, clock_read_ns(CLOCK_REALTIME));
-        if (r.cluster_uid == 0 || !restore_groups(&r)) result = RECOVERY_FAILED;
-    }
-    backup_unmap(&reader);
     return result;
+}
+
+static enum recovery_result check_restore(const struct backup_reader *reader,
+                                          const struct backup_target *target,
+                                          struct backup_summary *summary, char *error) {
+    if (!backup_is_known(reader, error)) return RECOVERY_FAILED;
+    if (reader->header->groups != target->groups) {
+        snprintf(error, RECOVERY_ERROR, "needs [cluster] groups = %u, and the configuration has %u",
+                 reader->header->groups, target->groups);
+        return RECOVERY_REFUSED;
+    }
+    enum recovery_result result = check_all_unused(target, error);
+    if (result != RECOVERY_DONE) return result;
+    return backup_describe(reader, summary, error) ? RECOVERY_DONE : RECOVERY_FAILED;
+}
+
+enum recovery_result backup_prepare_restore(struct backup_reader *reader, const char *path,
+                                            const struct backup_target *target,
+                                            struct backup_summary *summary,
+                                            char error[RECOVERY_ERROR]) {
+    enum recovery_result result = backup_map(reader, path, error);
+    if (result != RECOVERY_DONE) return result;
+    result = check_restore(reader, target, summary, error);
+    if (result != RECOVERY_DONE) backup_unmap(reader);
+    return result;
+}
+
+enum recovery_result backup_restore(const struct backup_reader *reader,
+                                    const struct backup_target *target, struct recovery_plan plan,
+                                    struct backup_summary *summary, char error[RECOVERY_ERROR]) {
+    // Again, because the caller may have waited for minutes.
+    enum recovery_result result = check_all_unused(target, error);
+    if (result != RECOVERY_DONE) return result;
+    plan.nodes = target->nodes;
+    plan.node_count = target->node_count;
+    plan.backup_s = (uint32_t)summary->taken_s;
+    summary->cluster = target->cluster;
+    const struct restoring r = {reader,  target, plan, recovery_new_cluster_uid(error),
+                                summary, error};
+    summary->cluster_uid = r.cluster_uid;
+    return r.cluster_uid != 0 && restore_groups(&r) ? RECOVERY_DONE : RECOVERY_FAILED;
 }

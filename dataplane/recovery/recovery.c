@@ -7,7 +7,6 @@
 
 #include <sys/random.h>
 
-#include "clocks.h"
 #include "disk.h"
 #include "members.h"
 #include "recovery_internal.h"
@@ -15,28 +14,6 @@
 
 static_assert(RECOVERY_NODES_MAX == RAFT_NODES_MAX, "the limits are the same");
 static_assert(RECOVERY_GROUPS_MAX == WIRE_GROUPS_MAX, "the limits are the same");
-
-// ---------------------------------------------------------------- the first number
-
-void recovery_set_dates(struct recovery_plan *plan, int64_t written_s, uint64_t now_ns) {
-    if (plan->has_small_numbers) return;
-    plan->fresh = number_clock(now_ns);
-    plan->written = 0;
-    if (!number_clock_covers((uint64_t)written_s)) return;
-    uint64_t second = number_clock((uint64_t)written_s * SECOND_NS);
-    plan->fresh = max_u64(plan->fresh, second); // this machine's clock may be behind
-    plan->written = min_u64(second + NUMBERS_PER_SECOND, plan->fresh);
-}
-
-// For data that was behind the clock, the result depends only on the date. So the result is above
-// that of each earlier restore or recovery of such data. Data that was ahead of the clock stays as
-// far ahead, plus the usual jump.
-uint64_t recovery_first_number(const struct recovery_plan *plan, uint64_t number) {
-    uint64_t passed = plan->written != 0 ? plan->fresh - plan->written : 0;
-    uint64_t reached = max_u64(number, min_u64(number + passed, NUMBER_CLOCK_MAX));
-    return max_u64(max_u64(plan->fresh, reached) + RECOVERY_SKIP,
-                   plan->above != 0 ? plan->above + NUMBER_ABOVE_MARGIN : 0);
-}
 
 // ---------------------------------------------------------------- open disks
 
@@ -217,9 +194,7 @@ enum recovery_result recovery_run(const char *directory, const struct recovery_p
     time_t began = time(NULL);
     uint32_t groups = open_groups(directory, disk_uring_open, disks, error);
     if (groups == 0) return RECOVERY_FAILED;
-    struct recovery_plan dated = *plan;
-    recovery_set_dates(&dated, newest_write_s(directory, groups), clock_read_ns(CLOCK_REALTIME));
-    enum recovery_result result = recovery_run_on(disks, groups, cluster_uid, &dated, error);
+    enum recovery_result result = recovery_run_on(disks, groups, cluster_uid, plan, error);
     close_groups(disks, groups);
     ownership_transfer(directory, groups, began);
     return result;

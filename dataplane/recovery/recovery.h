@@ -6,7 +6,7 @@
 // The new cluster keeps the cluster id, the state and the indices of log entries. Some numbers
 // change:
 //   cluster UID            new, so that nodes of the old cluster cannot join
-//   tokens and revisions   from the date, above all numbers that the lost disks may have issued
+//   tokens and revisions   above all that the lost disks may have issued (first_number.h)
 //   lease ids              new, so that the old cluster's clients learn that their leases are lost
 //   terms                  a million higher, so that no log of the old cluster is newer
 // The other nodes start with empty directories. They follow the recovered node, which reports
@@ -18,25 +18,21 @@
 
 #include <stdint.h>
 
-#include "conclave_ops.h"
-#include "number_clock.h"
+#include "commit.h"
+#include "first_number.h"
 
 #define RECOVERY_NODES_MAX     9u
 #define RECOVERY_GROUPS_MAX    16u
 #define RECOVERY_TERMS         1000000u
-#define RECOVERY_CLOSED_MS_MAX ((24u * 60 + 1) * 60 * 1000)
+#define RECOVERY_CLOSED_MS_MAX (WIRE_LONG_TTL_MS_MAX + WIRE_DELAY_MS_MAX)
 #define RECOVERY_ERROR         400u
 
 #define RECOVERY_REVOCATIONS_SHOWN 16u
 
-// The new cluster begins this far ahead of the clock: 512 s worth of numbers. Gateways detect a
-// restore by a jump of half as much, and the other half allows for clock skew.
-#define RECOVERY_SKIP (1ull << 31)
-
 enum recovery_result {
     RECOVERY_DONE,
-    // A running node uses the directory. For a restore also: the directory has data, the number of
-    // groups differs, or the backup may be outdated and the caller has not accepted that.
+    // A running node uses the directory. For a restore also: the directory has data, or the number
+    // of groups differs. For a new backup: it would replace that of another cluster.
     RECOVERY_REFUSED,
     RECOVERY_ABSENT,  // the path is not a data directory
     RECOVERY_NOTHING, // the directory has no state that could be recovered
@@ -58,6 +54,7 @@ struct recovery_group {
     bool lost;             // the end of the log, or the vote, is lost
     char trouble[200];     // what is missing or damaged; "": nothing
     bool knows_identities; // the state has identities, so the cluster is secure
+    bool has_old_gateways; // as in struct number_facts
     uint32_t revocations;
     struct wire_revocation revocation[RECOVERY_REVOCATIONS_SHOWN]; // the first of them
 };
@@ -80,18 +77,11 @@ enum recovery_result recovery_inspect(const char *directory, struct recovery *fo
 struct recovery_plan { // of the new cluster
     const uint16_t *nodes;
     uint16_t node_count;
-    uint32_t closed_ms; // the cluster grants no lock for this time. At most RECOVERY_CLOSED_MS_MAX
-    uint64_t above;     // a recent token of the old cluster. At most NUMBER_CLOCK_MAX. 0: none
-    // The bound for tokens (number_clock.h) now, and when the data was written (0: not known).
-    uint64_t fresh, written;
-    uint64_t revoked_s;     // the time now, to revoke all credentials. 0: don't
-    bool has_small_numbers; // tokens do not come from the date
-    uint32_t backup_s;      // the date of the backup that is restored. 0: none
+    uint64_t closed_ms; // the cluster grants no lock for this time. At most RECOVERY_CLOSED_MS_MAX
+    uint64_t first;     // tokens and revisions lie above it, and above the data's (first_number.h)
+    uint64_t revoked_s; // the time now, to revoke all credentials. 0: don't
+    uint32_t backup_s;  // the date of the backup that is restored. 0: none
 };
-// Sets `fresh` and `written`, unless the plan has small numbers. Both times count from 1970.
-void recovery_set_dates(struct recovery_plan *plan, int64_t written_s, uint64_t now_ns);
-// The new cluster's tokens and revisions lie above the result. `number`: the newest in the data.
-uint64_t recovery_first_number(const struct recovery_plan *plan, uint64_t number);
 // Starts a new cluster from the directory. First let recovery_inspect() check that the state loads.
 enum recovery_result recovery_run(const char *directory, const struct recovery_plan *plan,
                                   char error[RECOVERY_ERROR]);

@@ -244,6 +244,7 @@ void recovery_describe(const struct recovery_state *state, struct recovery_group
         .leases = sizes.leases,
         .sessions = sizes.sessions,
         .knows_identities = machine_knows_identities(state->machine),
+        .has_old_gateways = recovery_finds_old_gateway(state->machine),
     };
     struct wire_revocation one;
     for (uint64_t at = 0; (at = machine_next_revocation(state->machine, at, &one)) != 0;
@@ -324,9 +325,14 @@ static uint64_t highest_term(const struct recovery_state *state) {
 
 void recovery_rebuild(struct recovery_state *state, uint64_t cluster_uid,
                       const struct recovery_plan *plan) {
-    uint64_t first = recovery_first_number(plan, machine_number(state->machine));
-    const struct machine_rebuild rebuild = {cluster_uid, first - machine_number(state->machine),
-                                            plan->closed_ms, plan->revoked_s, plan->backup_s};
+    uint64_t number = machine_number(state->machine);
+    uint64_t skip = max_u64(plan->first - min_u64(plan->first, number),
+                            FIRST_NUMBER_LEAP_MIN + machine_sizes(state->machine).leases);
+    const struct machine_rebuild rebuild = {.cluster_uid = cluster_uid,
+                                            .skip = skip,
+                                            .closed_ms = plan->closed_ms,
+                                            .revoked_s = plan->revoked_s,
+                                            .backup_s = plan->backup_s};
     machine_rebuild_cluster(state->machine, &rebuild);
 }
 

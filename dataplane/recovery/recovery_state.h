@@ -44,6 +44,9 @@ bool recovery_begin(struct recovery_state *state, uint64_t cluster_uid,
 bool recovery_finish(struct recovery_state *state, uint64_t cluster_uid,
                      const struct recovery_plan *plan, char error[RECOVERY_ERROR]);
 
+// old_gateways.c: does the registry list a gateway that needs NUMBER_LEAP to notice a restore?
+bool recovery_finds_old_gateway(const struct machine *machine);
+
 // recovery.c
 #define RECOVERY_PATH_BYTES 512u
 const char *recovery_group_directory(const char *directory, uint32_t group,

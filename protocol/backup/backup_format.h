@@ -12,6 +12,10 @@
 
 #define BACKUP_MAGIC      "conclave backup\n"
 #define BACKUP_GROUPS_MAX 16u
+// Follows the last snapshot if the backup was saved with credentials. Release 0.8.0 ignores it.
+#define BACKUP_SECURE_MARK "conclave secure\n"
+#define BACKUP_MARK_BYTES  16u
+static_assert(sizeof BACKUP_SECURE_MARK == BACKUP_MARK_BYTES + 1, "without its zero");
 
 enum backup_version {
     BACKUP_VERSION_USUAL = 1,

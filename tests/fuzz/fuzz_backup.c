@@ -26,6 +26,7 @@ static void read_parts(const uint8_t *data, size_t size) {
     struct backup_entry entry;
     MUST(parts.head.snapshot.bytes <= size && parts.head.snapshot.bytes + parts.head.log.bytes ==
                                                   size - (size_t)(parts.snapshot - data));
+    (void)backup_cluster_uid(data, size);
     for (uint64_t offset = 0; backup_next_entry(&parts, &offset, &entry);)
         MUST(offset <= parts.head.log.bytes && entry.head.length <= sizeof entry.data);
 }
@@ -45,6 +46,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         for (uint32_t i = 0; i < reader.header->groups; i++)
             MUST(reader.header->streams[i].bytes <= size &&
                  backup_stream_offset(reader.header, i + 1) <= size);
+        backup_begin_summary(&reader, &(struct backup_summary){});
+        MUST(backup_origin_of(&reader).is_backup);
         backup_unmap(&reader);
     } else {
         MUST(error[0] != 0);

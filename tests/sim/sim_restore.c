@@ -26,7 +26,7 @@ static uint32_t poll_and_wait(struct disk *disk, struct disk_completion *done, u
 static uint64_t recover(struct sim *sim, struct sim_machine *seed_node, uint32_t closed_ms) {
     uint16_t nodes[SIM_NODES_MAX];
     struct recovery_plan plan = {nodes, (uint16_t)sim->node_count, closed_ms,
-                                 .fresh = SIM_FIRST_NUMBER};
+                                 .first = SIM_FIRST_NUMBER + NUMBER_LEAP};
     struct disk_ops ops = *seed_node->disk->ops;
     struct sim_faults faults = sim->faults;
     struct recovery found;

@@ -192,6 +192,7 @@ static bool update_entry(struct registrar *registrar, uint64_t now_ns) {
     bool differs = entry->horizon != horizon || ABS(entry->skew_ms - skew_ms) > 20;
     if (!is_urgent && !(differs && now_ns >= listing->written_ns + REWRITE_NS)) return false;
     *entry = registrar->options->entry;
+    entry->sees_small_leaps = 1; // commit/job.c
     entry->horizon = horizon;
     entry->has_time = registrar->time.has_time;
     entry->skew_ms = skew_ms;

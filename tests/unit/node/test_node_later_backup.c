@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "backup_file.h"
+#include "backup_parts.h"
 #include "machine/format/hash.h"
 #include "machine/format/snapshot_format.h"
 #include "one_fixture.h"
@@ -20,13 +21,14 @@ static struct {
 } stream;
 static char directory[64], path[80], error[RECOVERY_ERROR];
 static struct backup_summary summary;
+static uint64_t cluster_uid;
 
 // As a node of that release serves it.
 static void make_stream(uint32_t format, uint32_t level) {
     stream = (__typeof__(stream)){{SNAPSHOT_HEAD},
                                   {format, TABLES_FIRST},
                                   {SNAPSHOT_CLUSTER},
-                                  {.level = level, .seen = {{.reserved = level}}},
+                                  {.level = level, .cluster_uid = cluster_uid, .seen = {{.reserved = level}}},
                                   {0x5754454e, sizeof stream.content},
                                   {1, 2},
                                   {SNAPSHOT_END}};
@@ -39,10 +41,10 @@ static void make_stream(uint32_t format, uint32_t level) {
 }
 
 static bool save(size_t bytes) {
-    struct backup_writer *writer = backup_create(path, false, error);
+    struct backup_writer *writer = backup_create(path, false, false, error);
     assert_non_null(writer);
     bool saved = backup_write(writer, 0, 0, &stream, bytes, error) &&
-                 backup_finish(writer, 7, &summary, error);
+                 backup_finish(writer, 7, &summary, error) == RECOVERY_DONE;
     backup_close(writer);
     return saved;
 }
@@ -59,7 +61,7 @@ static void assert_checked_but_not_restored(const char *unchecked) {
     assert_true(summary.is_unread[0]);
     snprintf(data, sizeof data, "%s/data", directory);
     const struct backup_target target = {.directory = data, .groups = 1};
-    assert_int_equal(backup_restore(path, &target, &(struct backup_summary){0}, error),
+    assert_int_equal(backup_prepare_restore(&(struct backup_reader){}, path, &target, &(struct backup_summary){}, error),
                      RECOVERY_FAILED);
     assert_says(error, "later release");
     assert_int_equal(access(data, F_OK), -1);
@@ -88,6 +90,17 @@ static void a_later_format_is_saved_whatever_it_contains(void **state) {
     assert_checked_but_not_restored("nothing inside");
 }
 
+static void the_backup_of_another_cluster_stays(void **state) {
+    cluster_uid = 5;
+    make_stream(SNAPSHOT_ENCODED, FEATURE_LEVEL_NEWEST + 1);
+    assert_true(save(sizeof stream) && save(sizeof stream));
+    assert_int_equal(backup_cluster_uid((const uint8_t *)&stream, sizeof stream), 5);
+    cluster_uid = 6;
+    make_stream(SNAPSHOT_ENCODED, FEATURE_LEVEL_NEWEST + 1);
+    assert_false(save(sizeof stream));
+    assert_says(error, "another cluster");
+}
+
 static int set_up(void **state) {
     snprintf(directory, sizeof directory, "/var/tmp/conclave-backup-XXXXXX");
     if (mkdtemp(directory) == NULL) return -1;
@@ -105,6 +118,7 @@ SUITE(node_later_backup) {
     const struct CMUnitTest tests[] = {
         TEST(a_later_level_is_saved_if_it_is_whole),
         TEST(a_later_format_is_saved_whatever_it_contains),
+        TEST(the_backup_of_another_cluster_stays),
     };
     return cmocka_run_group_tests_name("node_later_backup", tests, NULL, NULL);
 }

@@ -108,7 +108,8 @@ static void all_is_there_and_numbers_go_on_higher(void **state) {
     one_run(5);
     one_ack_all(term);
     one_run(5);
-    assert_true(put_key(session, KEYS + 1, "new") > last + RECOVERY_SKIP); // the session goes on
+    assert_true(put_key(session, KEYS + 1, "new") >
+                last + FIRST_NUMBER_LEAP_MIN); // the session goes on
     one_run(50);
     one_restart();
     one_wait(5);
@@ -231,7 +232,8 @@ static void both_are_new(struct disk *const *disks) {
     assert_int_equal(recovery_inspect_on(disks, 2, &found, error), RECOVERY_DONE);
     for (uint32_t i = 0; i < 2; i++) {
         assert_int_equal(found.group[i].sessions, 4);
-        assert_true(found.group[i].number == 5 + RECOVERY_SKIP); // once, however often it was begun
+        assert_true(found.group[i].number ==
+                    5 + FIRST_NUMBER_LEAP_MIN); // once, however often it was begun
     }
 }
 
@@ -288,7 +290,7 @@ static void is_first_checkpoint(struct disk *disk) {
     char error[RECOVERY_ERROR] = "";
     assert_int_equal(recovery_load(&loaded, disk, error), RECOVERY_DONE);
     assert_false(machine_restored_label(loaded.machine, label));
-    assert_true(machine_number(loaded.machine) == 5 + RECOVERY_SKIP);
+    assert_true(machine_number(loaded.machine) == 5 + FIRST_NUMBER_LEAP_MIN);
     recovery_unload(&loaded);
 }
 
@@ -421,10 +423,10 @@ static uint64_t clock_at(uint64_t date_s) {
     return number_clock(date_s * SECOND_NS);
 }
 
-static uint64_t first_number(uint64_t number, uint64_t written_s, uint64_t now_s, uint64_t above) {
-    struct recovery_plan plan = {.above = above};
-    recovery_set_dates(&plan, (int64_t)written_s, now_s * SECOND_NS);
-    return recovery_first_number(&plan, number);
+static struct first_number choose(uint64_t number, uint64_t written_s, uint64_t now_s,
+                                  uint64_t above) {
+    return first_number_choose(&(struct number_facts){number, (int64_t)written_s, above},
+                               now_s * SECOND_NS);
 }
 
 static void the_clock_of_numbers_never_falls(void **state) {
@@ -433,7 +435,7 @@ static void the_clock_of_numbers_never_falls(void **state) {
         for (uint64_t ns = (*s - 1) * SECOND_NS; ns < (*s + 1) * SECOND_NS; ns += MS_NS)
             assert_true(number_clock(ns) < number_clock(ns + MS_NS));
     assert_true(number_clock(UINT64_MAX) == NUMBER_CLOCK_MAX);
-    assert_true(first_number(NUMBER_CLOCK_MAX, RELEASE_S, 1ull << 33, NUMBER_CLOCK_MAX) <
+    assert_true(choose(NUMBER_CLOCK_MAX, RELEASE_S, 1ull << 33, NUMBER_CLOCK_MAX).least <
                 WIRE_FIRST_NUMBER_MAX);
 }
 
@@ -443,30 +445,86 @@ static void the_clock_is_above_the_clusters_of_older_releases(void **state) {
     assert_true(clock_at(RELEASE_S + ran_s) > first + ran_s * NUMBERS_PER_SECOND);
 }
 
-static void a_later_restore_of_older_data_begins_higher(void **state) {
-    const uint64_t first = clock_at(RELEASE_S), now_s = RELEASE_S + 9 * DAY_S;
-    uint64_t recovered = first_number(first + 7 * DAY_S * 4000000, now_s - DAY_S, now_s, 0);
-    assert_true(recovered == clock_at(now_s) + RECOVERY_SKIP);
-    uint64_t again = first_number(recovered + 1000, now_s + 600, now_s + 700, 0);
-    assert_true(again > recovered + 1000);
-    assert_true(first_number(first, RELEASE_S, now_s + 701, 0) >= again + NUMBERS_PER_SECOND);
-    assert_true(first_number(2, RELEASE_S, now_s, 0) == recovered); // from before the cluster began
+// A series of clusters on machines with the right date. Each runs, and saves its data.
+struct lineage {
+    uint64_t random;
+    uint64_t now_ns, highest;      // of all numbers that any cluster has given out
+    struct number_facts saved[16]; // backups and directories
+    uint32_t count;
+};
+
+static uint64_t draw(struct lineage *l, uint64_t below) {
+    l->random = l->random * 6364136223846793005u + 1442695040888963407u;
+    return (l->random >> 11) % below;
 }
 
-static void data_that_is_ahead_of_the_clock_keeps_its_lead(void **state) {
-    const uint64_t ahead = clock_at(RELEASE_S + DAY_S);
-    assert_true(first_number(ahead, RELEASE_S, RELEASE_S, 0) == ahead + RECOVERY_SKIP);
-    assert_true(first_number(ahead, RELEASE_S, RELEASE_S + 61, 0) ==
-                clock_at(RELEASE_S + DAY_S + 60) + RECOVERY_SKIP);
-    assert_true(first_number(5, RELEASE_S, RELEASE_S, ahead) == ahead + NUMBER_ABOVE_MARGIN);
+// For a moment or for days, and idle or at the highest rate that a leader allows.
+static void run_for_a_while(struct lineage *l) {
+    l->now_ns += draw(l, 1ull << (20 + draw(l, 30)));
+    l->highest = min_u64(l->highest + draw(l, 1ull << draw(l, 44)), number_clock(l->now_ns));
+}
+
+static void start_next_cluster(struct lineage *l) {
+    uint64_t above = draw(l, 3) == 0 ? l->highest - draw(l, 1000) : 0, first;
+    if (l->count == 0 || draw(l, 4) == 0) {
+        l->now_ns += MS_NS;
+        first = number_above(above, number_clock(l->now_ns));
+    } else {
+        struct number_facts facts = l->saved[draw(l, l->count)];
+        facts.above = above;
+        const struct first_number chosen = first_number_choose(&facts, l->now_ns);
+        assert_int_equal(chosen.doubt, NUMBER_DOUBT_NONE);
+        assert_true(chosen.wait_ns <= (facts.has_old_gateways ? 513 : 1) * SECOND_NS);
+        assert_true(!facts.has_old_gateways || chosen.least >= facts.number + NUMBER_LEAP);
+        assert_true(chosen.least >= l->highest + FIRST_NUMBER_LEAP_MIN);
+        l->now_ns += chosen.wait_ns;
+        first = chosen.least;
+    }
+    assert_true(first > l->highest && first <= number_clock(l->now_ns));
+    l->highest = first;
+}
+
+static void tokens_rise_in_any_series_of_clusters(void **state) {
+    for (uint64_t seed = 1; seed <= 2000; seed++) {
+        struct lineage l = {seed, RELEASE_S * SECOND_NS};
+        for (; l.count < sizeof l.saved / sizeof *l.saved; l.count++) {
+            start_next_cluster(&l);
+            run_for_a_while(&l);
+            l.saved[l.count] = (struct number_facts){l.highest, (int64_t)(l.now_ns / SECOND_NS),
+                                                     .has_old_gateways = draw(&l, 4) == 0};
+            run_for_a_while(&l);
+        }
+    }
+}
+
+// Release 0.8.0 began a new cluster NUMBER_LEAP below our clock, and a restored one at our clock.
+static void the_clusters_of_the_last_release_are_followed(void **state) {
+    const uint64_t clock = clock_at(RELEASE_S), now_ns = (RELEASE_S + 1) * SECOND_NS;
+    struct number_facts facts = {clock - NUMBER_LEAP + 1000, RELEASE_S, .has_old_gateways = true};
+    struct first_number first = first_number_choose(&facts, now_ns);
+    assert_true(first.least > facts.number + NUMBER_LEAP && first.wait_ns < SECOND_NS);
+    first = choose(clock + NUMBER_LEAP, RELEASE_S, RELEASE_S + 1, 0); // recovered after a restore
+    assert_true(first.doubt == NUMBER_DOUBT_NONE && first.least > clock + NUMBER_LEAP);
+    assert_true(number_clock(now_ns + first.wait_ns) >= first.least);
+}
+
+static void data_that_is_ahead_of_the_clock_needs_a_token(void **state) {
+    const uint64_t ahead = clock_at(RELEASE_S + DAY_S), later_s = RELEASE_S + 2 * DAY_S;
+    assert_int_equal(choose(ahead, RELEASE_S, RELEASE_S, 0).doubt, NUMBER_DOUBT_AHEAD);
+    assert_int_equal(choose(ahead, RELEASE_S, later_s, 0).doubt, NUMBER_DOUBT_AHEAD);
+    assert_true(choose(ahead, RELEASE_S, later_s, 1).least > clock_at(later_s + DAY_S));
+    const struct first_number first = choose(5, RELEASE_S, RELEASE_S, ahead);
+    assert_true(first.least == ahead + NUMBER_ABOVE_MARGIN && first.wait_ns == 0);
 }
 
 static void a_wrong_date_neither_lowers_nor_doubles_the_numbers(void **state) {
     const uint64_t now = clock_at(RELEASE_S), number = now - 1000;
-    assert_true(first_number(number, RELEASE_S, 5, 0) == now + RECOVERY_SKIP);
-    assert_true(first_number(number, 5, RELEASE_S, 0) == now + RECOVERY_SKIP);
-    assert_true(first_number(number, UINT64_MAX, RELEASE_S, 0) == now + RECOVERY_SKIP);
-    assert_true(first_number(number, 5, 5, 0) == number + RECOVERY_SKIP);
+    assert_true(choose(number, 5, RELEASE_S, 0).least == now + FIRST_NUMBER_LEAP_MIN);
+    assert_true(choose(number, UINT64_MAX, RELEASE_S, 0).least == now + FIRST_NUMBER_LEAP_MIN);
+    assert_int_equal(choose(number, RELEASE_S, 5, 0).doubt, NUMBER_DOUBT_AHEAD);
+    assert_int_equal(choose(5, RELEASE_S, RELEASE_S - DAY_S, 0).doubt, NUMBER_DOUBT_AHEAD);
+    assert_true(choose(number, RELEASE_S, 5, 1).least == now + NUMBER_LEAP);
+    assert_true(choose(number, 5, 5, 1).least == number + NUMBER_LEAP);
 }
 
 static void a_later_level_is_told_from_damage(void **state) {
@@ -483,8 +541,9 @@ SUITE(recovery) {
         cmocka_unit_test(a_later_level_is_told_from_damage),
         cmocka_unit_test(the_clock_of_numbers_never_falls),
         cmocka_unit_test(the_clock_is_above_the_clusters_of_older_releases),
-        cmocka_unit_test(a_later_restore_of_older_data_begins_higher),
-        cmocka_unit_test(data_that_is_ahead_of_the_clock_keeps_its_lead),
+        cmocka_unit_test(tokens_rise_in_any_series_of_clusters),
+        cmocka_unit_test(the_clusters_of_the_last_release_are_followed),
+        cmocka_unit_test(data_that_is_ahead_of_the_clock_needs_a_token),
         cmocka_unit_test(a_wrong_date_neither_lowers_nor_doubles_the_numbers),
         cmocka_unit_test(what_is_lost_is_told),
         cmocka_unit_test(a_replaced_log_does_not_count),
