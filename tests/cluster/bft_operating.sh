@@ -60,7 +60,7 @@ cluster_start 1 2 3 4
 eventually "status to say so" ends_with 13 'Too many nodes have lost' conclave status --check
 cluster_stop 1 2 3 4
 expect 0 conclave doctor data1
-expect 0 conclave cluster recover data1 --yes
+expect 0 conclave cluster recover data1 --yes --lock-delay 0s --keep-credentials
 rm -r data2 data3 data4
 cluster_start 1 2 3 4
 has_data
@@ -70,7 +70,7 @@ conclave put later 1 > /dev/null
 eventually "all nodes to have the same log" logs_are_equal
 cluster_stop 1 2 3 4
 rm -r data1 data2 data3
-expect 0 conclave snapshot restore one.backup --config node3.ini
+expect 0 conclave snapshot restore one.backup --config node3.ini --lock-delay 0s --keep-credentials
 cluster_start 3 4
 eventually "status to name the node that was not emptied" ends_with 13 'Node 3 .* another cluster than that of node 4' \
     conclave status --check

@@ -24,13 +24,13 @@ is_shut_out() {
 
 headline "after a recovery"
 cluster_kill 1 2
-expect 0 conclave cluster recover data1 --yes
+expect 0 conclave cluster recover data1 --yes --lock-delay 0s --keep-credentials
 is_shut_out
 
 headline "after a restore"
 cluster_kill 1 2 3
 rm -r data1
-expect 0 conclave snapshot restore backup --config keys/node-1/node.ini
+expect 0 conclave snapshot restore backup --config keys/node-1/node.ini --lock-delay 0s --keep-credentials
 is_shut_out
 
 headline "the operator can add it"

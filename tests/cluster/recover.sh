@@ -29,10 +29,11 @@ before=$(bytes_of "$data")
 expect 0 "$BIN/client/conclave" cluster inspect "$data" "$CLUSTER_DIR"/old* -w json
 expect 0 "$BIN/client/conclave" cluster recover "$data" --dry-run
 grep -q 'keys 5[01]' "$CLUSTER_DIR/said" || die "the number of keys is missing: $(cat "$CLUSTER_DIR/said")"
-expect 2 "$BIN/client/conclave" cluster recover "$data" # there is no terminal for the question
+expect 2 "$BIN/client/conclave" cluster recover "$data" --lock-delay 0s # there is no terminal for the question
+expect 2 "$BIN/client/conclave" cluster recover "$data" --yes
 expect 10 "$BIN/client/conclave" cluster recover "$CLUSTER_DIR"
 [ "$(bytes_of "$data")" = "$before" ] || die "inspect or --dry-run has changed the directory"
-expect 0 "$BIN/client/conclave" cluster recover "$data" --yes
+expect 0 "$BIN/client/conclave" cluster recover "$data" --yes --lock-delay 0s
 sed 's/^/  /' "$CLUSTER_DIR/said"
 
 say "all nodes start, two of them with empty directories"
@@ -42,7 +43,7 @@ eventually "the keys" keys_there
 [ "$(conclave get key50)" = "value 50" ] || die "key50 has another value"
 [ "$(conclave decided who)" = me ] || die "the decision is missing"
 now=$(conclave lock other -- sh -c 'echo $CONCLAVE_TOKEN')
-[ "$now" -gt $((token + (1 << 31))) ] || die "token $now is not far above $token"
+[ "$now" -gt $((token + (1 << 21))) ] || die "token $now is not far above $token"
 states_equal
 
 say "the old holder loses its lock, and the next one gets it only afterwards"
@@ -78,4 +79,6 @@ expect 4 conclave lock other --wait 2s -- true
 grep -q 'closed after a restore' "$CLUSTER_DIR/said" || die "the end of the wait names no cause: $(cat "$CLUSTER_DIR/said")"
 shows_delay() { conclave status -w json | json_is 'any(.problems[]; .kind == "locks_closed")'; }
 eventually "status to show the lock-delay" shows_delay
+expect 0 conclave cluster open-locks
+expect 0 conclave lock other --try -- true
 cluster_test_end

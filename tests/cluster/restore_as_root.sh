@@ -14,12 +14,13 @@ backup_has_members() {
     rm -rf backup probe
     conclave snapshot save backup > /dev/null
     sed "s|^data_dir = .*|data_dir = $PWD/probe|; s/^\(nodes = [^,]*\),.*/\1/" node1.ini > probe.ini
-    ends_with 0 'the old one had' conclave snapshot restore backup --config probe.ini
+    ends_with 0 'the old one had' conclave snapshot restore backup --config probe.ini --lock-delay 0s
 }
 eventually "a backup with the members" backup_has_members
 restore() { # DIRECTORY PATTERN [SED-COMMAND]
     sed "s|^data_dir = .*|data_dir = $PWD/$1|; ${3:-}" node1.ini > restore.ini
-    ends_with 0 "$2" conclave snapshot restore backup --config restore.ini || die "restore does not say '$2': $(cat said)"
+    ends_with 0 "$2" conclave snapshot restore backup --config restore.ini --lock-delay 0s --keep-credentials ||
+        die "restore does not say '$2': $(cat said)"
 }
 belongs() { [ -z "$(find "$1" ! -uid "$2")" ] || die "not all of $1 belongs to user $2: $(find "$1" ! -uid "$2")"; } # DIRECTORY USER
 install -d -o 12345 state state/old || skip "there are no other users here"
@@ -44,6 +45,6 @@ belongs outside 0
 
 headline "a recovery creates files too"
 rm state/new/snapshot-b state/new/group-1/lock
-expect 0 conclave cluster recover state/new --yes
+expect 0 conclave cluster recover state/new --yes --lock-delay 0s
 belongs state/new 12345
 cluster_test_end

@@ -128,9 +128,9 @@ conclave identity revoke app --file "$keys/kept.pem"
 restore() {
     cluster_stop "${ALL_NODES[@]}"
     rm -r "$CLUSTER_DIR"/data?
-    expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini" "$@"
+    expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini" --lock-delay 0s "$@"
 }
-restore
+restore --keep-credentials
 said "Later revocations are undone"
 said "Still revoked$(with_groups ' in group 1'): 'app' with the fingerprint $(fingerprint leaked)"
 expect 0 conclave cluster recover "$CLUSTER_DIR/data1" --dry-run
@@ -154,7 +154,7 @@ revoked kept
 revoked admin/admin
 cluster_stop "${ALL_NODES[@]}"
 rm -r "$CLUSTER_DIR"/data[2-9]
-expect 0 conclave cluster recover "$CLUSTER_DIR/data1" --yes --revoke-credentials
+expect 0 conclave cluster recover "$CLUSTER_DIR/data1" --yes --revoke-credentials --lock-delay 0s
 start_with_new_credentials fourth
 revoked third
 cluster_test_end

@@ -102,7 +102,7 @@ said 'has the data of a node'
 say "a restore without leases ends a running watch"
 rm -r "$CLUSTER_DIR"/data?
 expect 14 conclave snapshot restore "$backup.damaged" --config "$CLUSTER_DIR/node1.ini"
-expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases
+expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases --lock-delay 0s
 cluster_start "${ALL_NODES[@]}"
 [ "$(conclave get late)" = 20 ] && lock_is_free printer || die "the key is missing, or the lock is there"
 eventually "the watch to end" eval "! kill -0 $watcher 2> /dev/null"

@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import unittest
 from pathlib import Path
@@ -13,9 +14,9 @@ from harness.programs import CONCLAVE, CONCLAVED, program
 from harness.waiting import eventually
 
 MEMORY = "[node]\ndurability = memory\n"
-HIGH = 8_800_000_000_000_000  # far ahead of the clock
-ACCEPT = "--accept-outdated", "--above", HIGH
-REFUSED = 8
+ACCEPT = ("--accept-outdated",)
+CHOICES = "--lock-delay", "0s", "--keep-credentials"
+USAGE, HELD, REFUSED = 2, 3, 8
 PAGE = Path(__file__).parents[2] / "docs/operating/restoring-keys.md"
 
 
@@ -58,9 +59,9 @@ class BackupTest(unittest.TestCase):
 
     def restored(self, backup, *options, groups=1):
         """An open cluster of one node."""
-        cluster = Cluster(1, groups=groups)
+        cluster = Cluster(1, "[security]\nopen = on", groups=groups)
         self.addCleanup(cluster.__exit__)
-        cluster.conclave("snapshot", "restore", backup, "--config", cluster.config(1), *options)
+        cluster.conclave("snapshot", "restore", backup, "--config", cluster.config(1), *CHOICES, *options)
         cluster.start()
         return cluster
 
@@ -70,7 +71,7 @@ class BackupTest(unittest.TestCase):
 
 
 class WithoutLeader(BackupTest):
-    def test_the_backup_is_marked_and_needs_both_options(self):
+    def test_the_backup_is_marked_and_needs_an_option(self):
         cluster = self.enterContext(Cluster(3))
         cluster.conclave("put", "key", "1")
         usual = json.loads(cluster.conclave("snapshot", "save", cluster.folder / "usual", "-w", "json"))
@@ -86,12 +87,13 @@ class WithoutLeader(BackupTest):
         self.assertIn("from node 2", self.said)
         shown = json.loads(cluster.conclave("snapshot", "inspect", backup, "-w", "json"))
         self.assertIs(shown["groups"][0]["may_be_outdated"], True)
-        for options in (), ACCEPT[:1], ACCEPT[1:], ("--accept-outdated", "--above", 0):
-            done = cluster.run("snapshot", "restore", backup, "--config", cluster.config(1), *options)
-            self.assert_refused(done, "add --accept-outdated, and --above")
+        last = int(cluster.conclave("snapshot", "inspect", backup).split("revision=")[1].split()[0])
+        cluster.erase(1)
+        done = cluster.run("snapshot", "restore", backup, "--config", cluster.config(1), *CHOICES)
+        self.assertEqual((done.returncode, done.stderr.split()[-1]), (USAGE, "--accept-outdated"))
         new = self.restored(backup, *ACCEPT)
         self.assertEqual(new.conclave("get", "key"), "2")
-        self.assertGreater(int(new.conclave("lock", "printer", "--", "sh", "-c", "echo $CONCLAVE_TOKEN")), HIGH)
+        self.assertGreater(int(new.conclave("lock", "printer", "--", "sh", "-c", "echo $CONCLAVE_TOKEN")), last)
 
     def test_the_newest_of_the_restarted_nodes_gives_its_snapshot_and_its_log(self):
         cluster = self.enterContext(Cluster(5))
@@ -231,6 +233,92 @@ class Date(BackupTest):
         cluster.start()
         self.assertFalse(self.lacks_backup(cluster))
         self.assertFalse(self.lacks_backup(self.restored(cluster.folder / "usual", groups=2)))
+
+
+class Choices(BackupTest):
+    def offered(self, cluster, *words):
+        """The commands that a refusal prints, without the program's name."""
+        done = cluster.run(*words)
+        self.assertEqual(done.returncode, USAGE, done.stderr)
+        return [shlex.split(line)[1:] for line in done.stderr.splitlines() if line.startswith("  conclave ")]
+
+    def restore_words(self, cluster, backup):
+        cluster.kill()
+        for number in cluster.ports:
+            cluster.erase(number)
+        return "snapshot", "restore", backup, "--config", cluster.config(1)
+
+    def test_locks_stay_closed_in_all_groups_until_they_are_opened(self):
+        cluster = self.enterContext(Cluster(groups=2))
+        backup = cluster.folder / "it's $HOME"
+        cluster.conclave("snapshot", "save", backup)
+        commands = self.offered(cluster, *self.restore_words(cluster, backup))
+        self.assertEqual([words[5:] for words in commands], [["--lock-delay", "1d1m"], ["--lock-delay", "0s"]])
+        self.assertFalse(cluster.data(1).exists())
+        self.assertIn("Versions, counters and decisions are back at 20", cluster.run(*commands[0]).stderr)
+        cluster.start()
+        for name in "abcdef":
+            self.assertEqual(cluster.run("lock", name, "--try", "--detach").returncode, HELD)
+        waiter = self.enterContext(Process(program(CONCLAVE), "lock", "a", "--", "true", env=cluster.variables()))
+        eventually(lambda: "waiting" in cluster.run("holders", "a").stdout)
+        self.assertRegex(cluster.conclave("cluster", "open-locks"), r"^skipped=1d\S* group=0\nskipped=1d\S* group=1$")
+        self.assertEqual(waiter.wait(), 0)
+        for name in "abcdef":
+            cluster.conclave("lock", name, "--try", "--detach")
+
+        cluster.kill()
+        commands = self.offered(cluster, "cluster", "recover", cluster.data(1))
+        self.assertEqual(commands[0][3:], ["--lock-delay", "1d1m", "--yes"])
+        cluster.conclave(*commands[0][:4], "400d", "--yes")  # leases can be that long
+        cluster.start()
+        self.assertEqual(cluster.run("lock", "new", "--try", "--detach").returncode, HELD)
+
+    def test_a_secure_cluster_is_asked_about_credentials_and_stays_secure(self):
+        cluster = self.enterContext(Cluster(secure=True))  # whose state shows no identity
+        backup = cluster.folder / "backup"
+        cluster.conclave("snapshot", "save", backup)
+        plain = Cluster()
+        self.addCleanup(plain.__exit__)
+        done = plain.run("snapshot", "restore", backup, "--config", plain.config(1), *CHOICES)
+        self.assert_refused(done, "open = on")
+
+        words = self.restore_words(cluster, backup)
+        self.assertEqual(len(self.offered(cluster, *words)), 4)
+        self.assertEqual(self.offered(cluster, *words, *CHOICES, "--revoke-credentials"), [])
+        revoke, keep = self.offered(cluster, *words, "--lock-delay", "0s")
+        self.assertEqual((revoke[-1], keep[-1]), ("--revoke-credentials", "--keep-credentials"))
+        cluster.conclave(*keep)
+        revoke, _ = self.offered(cluster, "cluster", "recover", cluster.data(1), "--lock-delay", "0s")
+        cluster.conclave(*revoke)
+        cluster.start()
+        eventually(lambda: "revoked" in cluster.run("get", "key").stderr)
+
+    def test_a_byzantine_cluster_opens_its_locks(self):
+        cluster = self.enterContext(Cluster(4, secure=True, options=["--protocol", "bft"]))
+        cluster.conclave("snapshot", "save", cluster.folder / "backup")
+        cluster.conclave(*self.offered(cluster, *self.restore_words(cluster, cluster.folder / "backup"))[2])
+        cluster.start()
+        self.assertEqual(cluster.run("lock", "a", "--try", "--detach").returncode, HELD)
+        cluster.conclave("cluster", "open-locks")
+        cluster.conclave("lock", "a", "--try", "--detach")
+
+    def test_a_cluster_that_began_anew_does_not_replace_the_backup(self):
+        cluster = self.enterContext(Cluster())
+        backup = cluster.folder / "nightly"
+        for options in [], ["--without-leader"], []:
+            cluster.conclave("snapshot", "save", backup, *options)
+        before = backup.read_bytes()
+        cluster.kill()
+        cluster.erase(1)
+        cluster.start()
+        self.assert_refused(cluster.run("snapshot", "save", backup), "a backup of another cluster")
+        # Without conclave-tools, the UID comes from a snapshot or from the log.
+        alone = shutil.copy(program(CONCLAVE), cluster.folder)
+        for name, options, status in (backup, [], REFUSED), ("own", ["--without-leader"], 0), ("own", [], 0):
+            variables = {"PATH": "/nonexistent", **cluster.variables()}
+            saving = Process(alone, "snapshot", "save", name, *options, env=variables, cwd=cluster.folder)
+            self.assertEqual(saving.wait(), status, saving.log())
+        self.assertEqual(backup.read_bytes(), before)
 
 
 class FewKeys(unittest.TestCase):

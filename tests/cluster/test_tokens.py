@@ -1,5 +1,6 @@
 """Tokens rise from one cluster to the next: after a new start, a restore and a recovery."""
 import json
+import shutil
 import time
 import unittest
 
@@ -13,7 +14,7 @@ HIGH = 8_800_000_000_000_000  # the clock gets there in 2078
 def clock():
     """The number of the present date, as docs/reference/backups.md describes it."""
     epoch_s = 1767225600
-    return (epoch_s << 20) + ((time.time_ns() - epoch_s * 10**9) << 22) // 10**9
+    return (epoch_s << 20) + ((time.time_ns() - epoch_s * 10**9) << 22) // 10**9 + 2**31
 
 
 def token(cluster, name="printer"):
@@ -65,20 +66,24 @@ class NewCluster(unittest.TestCase):
 
 
 class SmallNumbers(unittest.TestCase):
-    def test_they_stay_small_and_rise_through_a_restore_and_a_recovery(self):
+    def test_they_need_a_token_and_stay_small_through_a_restore_and_a_recovery(self):
         with Cluster(1, "[cluster]\nsmall_numbers = on") as cluster:
             tokens, backup = [token(cluster)], cluster.folder / "backup"
             cluster.conclave("snapshot", "save", backup)
-            cluster.restore(backup)
-            tokens.append(token(cluster))
             cluster.kill()
-            done = cluster.run("cluster", "recover", cluster.data(1), "--yes", "--small-numbers")
-            self.assertIn("with a recent token as --above", done.stderr)
+            recover = "cluster", "recover", cluster.data(1), "--yes", "--lock-delay", "0s"
+            self.assertIn("--yes --lock-delay 0s --above TOKEN\n", cluster.run(*recover).stderr)
+            cluster.conclave(*recover, "--above", tokens[-1])
             cluster.start()
             tokens.append(token(cluster))
+            cluster.kill()
+            shutil.move(cluster.data(1), cluster.folder / "old")
+            done = cluster.run("snapshot", "restore", backup, "--config", cluster.config(1), "--lock-delay", "0s")
+            self.assertEqual((done.returncode, "--above TOKEN" in done.stderr), (2, True))
+            cluster.data(1).mkdir()
             cluster.restore(backup, "--above", tokens[-1])
             tokens.append(token(cluster))
-        self.assertTrue(tokens[0] < 100 < tokens[1] < tokens[2] < tokens[3] < 10**14, tokens)
+        self.assertTrue(tokens[0] < 100 < tokens[1] < tokens[2] < 10**14, tokens)
 
 
 class Restores(unittest.TestCase):
@@ -91,22 +96,31 @@ class Restores(unittest.TestCase):
 
     def recover(self, *options):
         self.cluster.kill()
-        done = self.cluster.run("cluster", "recover", self.cluster.data(1), "--yes", *options)
+        done = self.cluster.run("cluster", "recover", self.cluster.data(1), "--yes", "--lock-delay", "0s", *options)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.cluster.start()
         return done.stderr
 
-    def test_an_old_backup_needs_no_option_after_a_recovery(self):
+    def test_they_rise_through_restores_recoveries_and_new_clusters(self):
         tokens = [token(self.cluster)]
         older = self.save("older")
+        self.cluster.restore(older, "--above", tokens[-1])
+        tokens.append(token(self.cluster))
         self.assertNotIn("--above", self.recover())
         tokens.append(token(self.cluster))
         self.cluster.restore(older)
         tokens.append(token(self.cluster))
+        self.cluster.kill()
+        self.cluster.erase(1)
+        self.cluster.start()
+        tokens.append(token(self.cluster))
         self.assertEqual(tokens, sorted(set(tokens)))
-        self.assertTrue(clock() < tokens[-1] < clock() + 600 * 2**22)
+        self.assertLess(tokens[-1], clock())
 
     def test_a_recovery_says_when_the_next_one_needs_a_token(self):
         token(self.cluster)
         self.assertRegex(self.recover("--above", HIGH), r"Until 207\d.* needs --above 88\d+")
         self.assertIn("or as --above", notes(self.cluster)["tokens_ahead"])
+        self.cluster.kill()
+        done = self.cluster.run("cluster", "recover", self.cluster.data(1), "--yes", "--lock-delay", "0s")
+        self.assertEqual((done.returncode, "ahead of this machine's clock" in done.stderr), (2, True))

@@ -71,13 +71,13 @@ headline "a recovered cluster and a restored one work"
 shell_start "$CONCLAVE_CREDENTIALS"
 cluster_kill "${ALL_NODES[@]}"
 for node in "${ALL_NODES[@]:1}"; do rm -r "data$node"; done
-expect 0 conclave cluster recover data1 --yes
+expect 0 conclave cluster recover data1 --yes --lock-delay 0s --keep-credentials
 : > node1.log
 start_all
 shell_writes || die "after the recovery: $(cat shell.log)"
 cluster_kill "${ALL_NODES[@]}"
 rm -r data*
-expect 0 conclave snapshot restore backup --config keys/node-1/node.ini
+expect 0 conclave snapshot restore backup --config keys/node-1/node.ini --lock-delay 0s --keep-credentials
 start_all
 # A change would be repeated during the new handshake. Its session is gone, so it would end as unknown.
 before=$(size_of shell.log)

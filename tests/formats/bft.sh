@@ -50,7 +50,7 @@ without_leases() { sed 's/ lease=[0-9]*/ lease/'; } # a restore gives them new n
 for backup in backup*; do
     cluster_stop 1 2 3 4
     rm -r data?
-    expect 0 conclave snapshot restore "$backup" --config node1.ini
+    expect 0 conclave snapshot restore "$backup" --config node1.ini --lock-delay 0s --keep-credentials
     cluster_start 1 2 3 4
     diff <(head -n -2 content | without_leases) <(early_content | without_leases) || die "$backup has other keys"
 done

@@ -49,7 +49,7 @@ fi
 
 cluster_stop 1 2 3
 rm -r keys/node-?/data
-expect 0 conclave snapshot restore backup --config keys/node-2/node.ini
+expect 0 conclave snapshot restore backup --config keys/node-2/node.ini --lock-delay 0s --keep-credentials
 cluster_start 1 2 3
 eventually "the newest feature level" has_newest_level
 expect_only 'del(.. | .lease? | numbers)' # a restore gives the leases new numbers

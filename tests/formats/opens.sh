@@ -60,8 +60,9 @@ for backup in "${backups[@]}"; do
     rm -r "$CLUSTER_DIR/data1"
     xz -dc "$backup" > "$CLUSTER_DIR/backup"
     options=()
-    [[ $backup != *-without-leader.xz ]] || options=(--accept-outdated --above "$(highest_number)")
-    expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini" "${options[@]}"
+    [[ $backup != *-without-leader.xz ]] || options=(--accept-outdated)
+    expect 0 conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node1.ini" --lock-delay 0s \
+        --keep-credentials "${options[@]}"
     start
     # A restore gives the leases new numbers, so that the old holders cannot renew them.
     expect_only 'del(.. | .lease? | numbers)'

@@ -94,7 +94,7 @@ gateway_stop 1
 value=$(conclave get value/300)
 cluster_stop 1
 rm -r data1
-expect 0 conclave snapshot restore saved.db --config keys/node-1/node.ini
+expect 0 conclave snapshot restore saved.db --config keys/node-1/node.ini --lock-delay 0s --keep-credentials
 cluster_start 1
 prints "$value" conclave get value/300
 users_end
