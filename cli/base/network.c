@@ -58,6 +58,8 @@ enum exit_status network_open(struct network *network, const struct conclave_opt
     char error[CONCLAVE_ERROR_BYTES];
     struct conclave_options options = *given;
     options.credentials = network->credentials;
+    options.polled =
+        true; // a guard that does not run cannot stop its command, so it must not renew
     enum conclave_status status = network->options.eal
                                       ? network->driver->open(network, &options, handle, error)
                                       : conclave_open(&options, handle, error);

@@ -41,8 +41,9 @@ const char *hold_advice(struct hold *hold, const char *name, char text[HOLD_ADVI
     return text;
 }
 
+// A handle is closed only at the end, or before the next attempt, which that must not spoil.
 static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
-    hold_note_loss(context, reason);
+    if (reason != CONCLAVE_CLOSED) hold_note_loss(context, reason);
 }
 
 static void on_taken(void *context, const char *name, uint64_t token, enum conclave_status reason) {
