@@ -15,6 +15,8 @@ struct del {
 };
 
 static const struct option_spec del_options[] = {
+    {0, "if-revision", "N", OPTION_NUMBER, offsetof(struct del, revision), 1, UINT64_MAX,
+     "delete the key only if it is unchanged since get --with-revision printed N"},
     {0, "if-version", "N", OPTION_NUMBER, offsetof(struct del, version), 1, UINT64_MAX,
      "delete the key only if it has this version"},
     {0, "prefix", NULL, OPTION_FLAG, offsetof(struct del, prefix), 0, 0,
@@ -150,7 +152,7 @@ static int run_del(struct cli *cli, struct args *args) {
     struct key_name name;
     int ends = cli_read(cli, args, &del, &words);
     if (ends >= 0) return ends;
-    struct conclave_write_options options = {.version = del.version};
+    struct conclave_write_options options = {.version = del.version, .revision = del.revision};
     if (!fences_read(&del.fences, &options)) return EXIT_USAGE;
     const char *trouble = contradiction(&del, options.fence_count > 0);
     if (trouble) return usage_error("%s", trouble);
@@ -165,7 +167,7 @@ static int run_del(struct cli *cli, struct args *args) {
         pipeline_drain(cli->pipeline);
         return keys_delete(cli, name.bytes, name.length, false);
     }
-    bool is_long = options.fence_count;
+    bool is_long = options.fence_count || options.revision;
     struct change *change =
         (is_long ? change_begin_alone : change_begin)(cli, name.shown, key_changed);
     change->if_revision = del.revision;

@@ -116,6 +116,8 @@ static const struct option_spec put_options[] = {
      "write only if the key does not exist"},
     {0, "replace", NULL, OPTION_FLAG, offsetof(struct put_options, replace), 0, 0,
      "write only if the key exists"},
+    {0, "if-revision", "N", OPTION_NUMBER, offsetof(struct put_options, revision), 1, UINT64_MAX,
+     "compare-and-swap: write only if the key is unchanged since get --with-revision printed N"},
     {0, "if-version", "N", OPTION_NUMBER, offsetof(struct put_options, version), 1, UINT64_MAX,
      "write only if the key has this version. Versions repeat after a deletion or a restore"},
     {0, "sequential", NULL, OPTION_FLAG, offsetof(struct put_options, sequential), 0, 0,
@@ -171,6 +173,7 @@ static int run_put(struct cli *cli, struct args *args) {
                                                     : put.replace    ? CONCLAVE_PUT_REPLACE
                                                     : put.sequential ? CONCLAVE_PUT_SEQUENTIAL
                                                                      : CONCLAVE_PUT_ANY,
+                                             .revision = put.revision,
                                              .version = put.version,
                                              .lease = put.lease,
                                              .ttl_ms = put.ttl_ms};
@@ -180,7 +183,8 @@ static int run_put(struct cli *cli, struct args *args) {
         return EXIT_USAGE;
     enum exit_status opened = key_open_for(cli, name.bytes, name.length);
     if (opened != EXIT_DONE) return (int)opened;
-    bool is_long = length > CONCLAVE_VALUE_MAX || options.ttl_ms || options.fence_count;
+    bool is_long =
+        length > CONCLAVE_VALUE_MAX || options.ttl_ms || options.fence_count || options.revision;
     struct change *change =
         (is_long ? change_begin_alone : change_begin)(cli, name.shown, key_changed);
     change->sequential = put.sequential;
