@@ -14,6 +14,8 @@ test('transcript_proof', transcript_runner, args: [conclave_cli, files('proof.tx
   env: {'SIGN_PROOF': sign_proof.full_path()}, depends: sign_proof, suite: ['transcript', 'ci'], timeout: 180)
 test('cli_results', python_test, args: [meson.project_build_root(), files('test_results.py')],
   depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: 300, priority: 12)
+test('cli_defaults', python_test, args: [meson.project_build_root(), files('test_defaults.py')],
+  depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: 300, priority: 8)
 # It measures time.
 test('transcript_in_time', transcript_runner, args: [conclave_cli, files('in_time.txt')],
   suite: ['transcript', 'release'], timeout: 180, priority: 5)

@@ -124,6 +124,20 @@ class Results(ClusterTest):
             listed = json.loads(self.native("holders", "the-lock", "-e", endpoint, "-w", "json"))["holders"]
         self.assertEqual(sorted(one["lease"] for one in listed if one["lease"] not in gone), leases[:-10])
 
+    def test_only_a_bulk_load_sends_a_line_before_the_last_one_is_answered(self):
+        for options, is_pipelined in ([], False), (["--fail-at-end"], True):
+            seen = []
+
+            def passes(data):
+                seen.append(data)
+                return b"lost-line" not in data or any(b"later-line" in one for one in seen)
+
+            lines = "put first 1\nget first\nput lost-line 1\nput later-line 1\n"
+            with Relay(self.cluster.ports[1], passes) as endpoint:
+                done = self.cluster.run("-e", endpoint, "--timeout", "1500ms", "shell", *options, input=lines)
+            self.assertEqual(any(b"later-line" in one for one in seen), is_pipelined)
+            self.assertEqual(done.returncode, 0 if is_pipelined else UNSURE, done.stderr)
+
     def test_a_command_gets_no_value_that_is_cut_at_a_zero_byte(self):
         self.native("put", "key", "610062", "--hex")
         show = "sh", "-c", "echo $CONCLAVE_EVENT ${CONCLAVE_VALUE-none} $CONCLAVE_LENGTH"
@@ -150,7 +164,7 @@ class SmallTables(ClusterTest):
     def test_each_line_of_the_shell_gets_its_own_reason(self):
         for name in "abcdefgh":
             self.native("put", name, 1)
-        done = self.cluster.run("shell", input="get a\nput new 1\nput a 2\nput b 2\n")
+        done = self.cluster.run("shell", "--fail-at-end", input="get a\nput new 1\nput a 2\nput b 2\n")
         self.assertRegex(done.stderr, r"line 2: Key 'new': Nothing was changed\. .* limit of keys")
 
     def test_a_watch_fails_if_it_has_lost_a_value(self):
