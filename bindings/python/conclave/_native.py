@@ -86,7 +86,7 @@ class KeysWatchOptions(Sized):
 class Request(Sized):
     _fields_ = _fields(
         "size size; u32 operation; u16 mode space; text name; size name_length; text value; size value_length;"
-        "pointer txn; u32 count endpoint; u64 lease version; i64 number"
+        "pointer reserved; u32 count endpoint; u64 lease version; i64 number"
     )
 
 
@@ -146,7 +146,7 @@ class Result(ctypes.Structure):
     _fields_ = _fields(
         "int status; text table; u64 lease ttl_ms remaining_ms renewed_low renewed_high token index revision version;"
         "i64 sum; bool ours succeeded; text name; char* value; u32 value_length listed; u64 count next; Claim* claims;"
-        "Lease* leases; pointer keys; TxnResult* results; pointer counters node traces; u64 round_trip_us;"
+        "Lease* leases; pointer reserved; TxnResult* results; pointer counters node traces; u64 round_trip_us;"
         "pointer health; Place* places; Holder* holder; pointer release; Entry* entries; u64 time_ms; Grant grant;"
         "text reason; u32 step more"
     )
