@@ -14,7 +14,7 @@ from typing import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/**/*.md"))]
-FILE_ENDINGS = {"c", "h", "cpp", "hpp", "go", "java", "rs", "md", "ini", "pem"}
+FILE_ENDINGS = {"c", "h", "cpp", "hpp", "go", "java", "rs", "sh", "md", "ini", "pem"}
 SETTINGS = (ROOT / "docs/reference/settings.md").read_text()
 (CONCLAVE,) = sys.argv[1:]
 BUILD = Path(CONCLAVE).resolve().parents[1]
@@ -119,10 +119,16 @@ PLANTED = (
 )
 
 
+def replacements(table: re.Match[str]) -> str:
+    return re.sub(r"^\|[^|]*", "", table[0], flags=re.M)
+
+
 def problems(page: Path) -> Iterator[str]:
     text = page.read_text()
     if page.name == "commands.md":  # the programs have written its blocks
         text = re.sub(r"```.*?```", "", text, flags=re.S)
+    if page.name == "CHANGELOG.md":  # a table of removed functions: only their replacements exist
+        text = re.sub(r"^\| Removed .*?\n\n", replacements, text, flags=re.S | re.M)
     for check in CHECKS:
         yield from check(text)
     if page.parent.name == "internals" or page.name == "CONTRIBUTING.md":
