@@ -193,6 +193,9 @@ void engine_tell_losses(struct engine *engine, uint64_t now_ns, bool closes);
 // change this engine, but run none of its callbacks. This may run during a callback too. Call it
 // before each round of the deputy, and close the deputy before this engine.
 struct engine_cover engine_cover(struct engine *engine, struct engine *deputy, uint64_t now_ns);
+// Call this once, before the deputy's first request. The deputies of two clones of a machine then
+// share a session, so that one of them notices the other (session.c).
+void engine_appoint_deputy(const struct engine *engine, struct engine *deputy);
 bool engine_has_operations(const struct engine *engine);
 // As engine_next_timeout(), but UINT64_MAX if the engine renews no lease.
 uint64_t engine_next_timeout_of_holder(const struct engine *engine);

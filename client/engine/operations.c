@@ -63,6 +63,13 @@ struct engine_cover engine_cover(struct engine *engine, struct engine *deputy, u
                      deputy && may_start(deputy, now_ns) ? &deputy->requests : NULL);
 }
 
+// A child of fork() has the same options, but another session.
+void engine_appoint_deputy(const struct engine *engine, struct engine *deputy) {
+    const struct engine_requests *requests = &engine->requests;
+    deputy->requests.sessions->nonce =
+        hash_mix(requests->options.nonce ^ requests->sessions->id) | 1;
+}
+
 bool engine_has_operations(const struct engine *engine) {
     return engine->requests.owned > 0;
 }

@@ -46,7 +46,9 @@ static void open_deputy(conclave_t *handle) {
         .credentials = handle->sealing ? sealing_path(handle->sealing) : "",
         .accept_open = handle->accepts_open,
     };
-    if (handle_open_for(handle, NULL, &options, &handle->deputy, NULL) != CONCLAVE_OK)
+    if (handle_open_for(handle, NULL, &options, &handle->deputy, NULL) == CONCLAVE_OK)
+        engine_appoint_deputy(handle->engine, handle->deputy->engine);
+    else
         engine_note(handle->engine, ENGINE_COUNT_STANDBY_FAILURES);
 }
 

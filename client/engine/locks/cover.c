@@ -32,6 +32,7 @@ static void cover_compare_counts(struct engine_locks *locks, struct engine_lease
 // An overdue lease stays lost, because the caller may have seen that.
 static void cover_on_renewed(void *context, const struct engine_result *result) {
     struct engine_locks *locks = context;
+    requests_advance(locks->requests, result->first_sent_ns); // the deputy's clock may be ahead
     if (lease_remaining_ns(locks, locks->requests->now_ns, result->lease) == 0) return;
     struct engine_lease *lease = lease_find_lease(locks, result->lease);
     if (result->status == WIRE_OK) {
@@ -57,6 +58,12 @@ static uint64_t cover_renew(struct engine_locks *locks, struct engine_requests *
         return min_u64(COVER_RETRY_NS, call.timeout_ns);
     requests_count(locks->requests, ENGINE_COUNT_STANDBY_RENEWALS);
     return call.timeout_ns;
+}
+
+static void cover_notice_clone(struct engine_locks *locks, const struct engine_requests *deputy) {
+    if (deputy->counters[ENGINE_COUNT_SESSIONS_SHARED] == locks->covered_copies) return;
+    locks->covered_copies = deputy->counters[ENGINE_COUNT_SESSIONS_SHARED];
+    lease_expire_all(locks);
 }
 
 static uint64_t cover_due_ns(const struct engine_lease *lease) {
@@ -122,6 +129,7 @@ static void cover_return(struct engine_locks *locks, struct engine_requests *dep
 struct engine_cover cover_run(struct engine_locks *locks, struct engine_requests *deputy) {
     uint64_t now_ns = locks->requests->now_ns;
     struct engine_cover cover = {.next_ns = NEVER};
+    if (deputy) cover_notice_clone(locks, deputy);
     for (uint32_t i = 0; i < locks->requests->options.leases; i++) {
         struct engine_lease *lease = &locks->leases[i];
         if (lease->state != LEASE_OPEN || lease->is_given_up) continue;

@@ -289,6 +289,7 @@ struct engine_locks {
     uint32_t checks;        // grants that the cluster is being asked for
 
     struct grant_reference covered; // the grant that the deputy asks for; grant NULL: none
+    uint64_t covered_copies;        // how often the deputy has found its session shared
 
     struct engine_kept kept;
 

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "conclave_random.h"
 #include "harness.h"
 #include "suite.h"
 #include "wire.h"
@@ -176,6 +177,38 @@ static void clones_that_only_renew_are_found_out(void **state) {
     }
 }
 
+static uint64_t draw_any(void *state) {
+    return random_next(state);
+}
+
+// Nobody drives the engine itself. Its clones differ only in their deputies, which take turns.
+static void clones_that_only_work_are_found_out(void **state) {
+    for (uint32_t clones = 1; clones <= 2; clones++) {
+        struct engine_options options = harness_options();
+        struct harness *h = harness_open_with(86, &options);
+        uint64_t lease = keep(h), random = 1;
+        struct engine *engine = h->engine, *deputies[2];
+        size_t bytes = engine_bytes(&options);
+        options.draw_random = draw_any;
+        options.context = &random;
+        for (uint32_t i = 0; i < clones; i++) {
+            options.seed = options.nonce = 1000 + i;
+            void *memory = memset(aligned_alloc(64, (bytes + 63) / 64 * 64), 0, bytes);
+            deputies[i] = engine_create(memory, &options, h->now_ns);
+            engine_appoint_deputy(engine, deputies[i]);
+        }
+        for (uint32_t second = 0; second < 200; second++) {
+            h->engine = deputies[second / 20 % clones];
+            (void)engine_cover(engine, h->engine, h->now_ns);
+            harness_run(h, SECOND);
+        }
+        assert_int_equal(engine_lease_remaining_ns(engine, h->now_ns, lease) > 0, clones == 1);
+        h->engine = engine;
+        for (uint32_t i = 0; i < clones; i++) free(deputies[i]);
+        harness_close(h);
+    }
+}
+
 static void a_session_is_closed_once_all_is_answered(void **state) {
     struct harness *h = harness_open(85);
     struct engine_datagram datagram;
@@ -237,6 +270,7 @@ SUITE(client_session) {
         cmocka_unit_test(a_child_begins_anew_and_leaves_its_parents_work_alone),
         cmocka_unit_test(a_denial_replaces_only_a_session_of_another_identity),
         cmocka_unit_test(a_watch_continues_in_the_child_process),
+        cmocka_unit_test(clones_that_only_work_are_found_out),
         cmocka_unit_test(a_session_is_closed_once_all_is_answered),
         cmocka_unit_test(clones_that_only_renew_are_found_out),
         cmocka_unit_test(a_session_that_another_uses_is_given_up),
