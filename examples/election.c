@@ -15,6 +15,8 @@ static void follow(void *context, const struct conclave_observer *observer) {
     (void)context;
     if (observer->status != CONCLAVE_OK)
         fprintf(stderr, "%s\n", conclave_status_sentence(observer->status));
+    else if (!observer->known)
+        fprintf(stderr, "leader: not known, because the cluster is silent\n");
     else
         fprintf(stderr, "leader: %s\n", observer->token ? observer->value : "nobody");
 }

@@ -8,9 +8,7 @@
 #include <stdlib.h>
 
 int main(void) {
-    // With `background`, a thread of the library renews the lease.
-    struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS"),
-                                       .background = true};
+    struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS")};
     char error[CONCLAVE_ERROR_BYTES];
     conclave_t *c;
     if (conclave_open(&options, &c, error) != CONCLAVE_OK) {

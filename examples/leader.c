@@ -58,7 +58,7 @@ int main(int argc, char **argv) {
     bool leading = true;
     while (leading && !told_to_end) {
         work_a_little(grant.token);
-        conclave_pump(c, 20); // renews the lease
+        conclave_pump(c, 20); // or a sleep
         leading = conclave_grant_held(&grant);
     }
     fprintf(stderr, "token %" PRIu64 ": %s\n", grant.token,

@@ -32,7 +32,8 @@ static void write_file(struct file *file, const char *who, const char *text, uin
 
 static conclave_t *open_or_tell(void) {
     char error[CONCLAVE_ERROR_BYTES];
-    struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS")};
+    // A pause would stop the library's thread too. With `polled` there is none, so a sleep will do.
+    struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS"), .polled = true};
     conclave_t *handle = NULL;
     if (conclave_open(&options, &handle, error) != CONCLAVE_OK) fprintf(stderr, "%s\n", error);
     return handle;

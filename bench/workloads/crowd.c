@@ -107,7 +107,10 @@ static void count_handshakes(void) {
 }
 
 static void open_all(const char *endpoints) {
-    const struct conclave_options options = {.endpoints = endpoints, .timeout_ms = TIMEOUT_MS};
+    const struct conclave_options options = {
+        .endpoints = endpoints,
+        .timeout_ms = TIMEOUT_MS,
+        .polled = true}; // thousands of handles, which must not have a thread each
     for (unsigned i = 0; i < count; i++) {
         handles[i] = workload_open(options);
         struct epoll_event event = {EPOLLIN, {.ptr = handles[i]}};

@@ -9,7 +9,9 @@ cd "$(dirname "$0")/../.." || exit 1
 old=$build/released/$RELEASED.library
 suites=(recipes follower handles threads program stack queue agent) # the others call compat.h
 # The manual promised neither the indices of counters nor the symbols for the structs of earlier releases.
-declare -A skipped=([handles]=released_counters_keep_their_indices [threads]=structs_of_other_releases)
+skipped='released_counters_keep_their_indices|structs_of_other_releases'
+# These expect what the changelog ends: a lease that runs out while its holder works, and a refusal to report losses.
+skipped+='|lost_leases_can_always_be_replaced|a_loss_passes_\w+|a_close_tells_losses_before_it_waits_for_a_callback'
 
 # abidiff needs the debug information that the other builds leave out.
 build_library() { # SOURCE BUILD
@@ -48,15 +50,18 @@ case_abi() {
 
 run_released_tests() { # INCLUDE LIBRARIES
     local program=$old/tests-$case tests=$old/source/tests/unit suite sources=()
-    for suite in "${suites[@]}"; do sources+=("$tests/client/test_$suite.c"); done
+    for suite in "${suites[@]}"; do
+        sources+=("$program-$suite.c")
+        sed -E "/cmocka_unit_test\(($skipped)\)/d" "$tests/client/test_$suite.c" > "${sources[-1]}"
+    done
     # Only a skipped case calls the symbol conclave_open. The headers name conclave_open_v2.
     cc -D_GNU_SOURCE -Wl,--wrap=malloc,--defsym=conclave_open=0 -o "$program" \
-        -I "$1" -I "$tests" -I "$old/source/base" "${sources[@]}" "$tests/client/live.c" "$tests/suite.c" \
+        -I "$1" -I "$tests"{,/client} -I "$old/source/base" "${sources[@]}" "$tests/client/live.c" "$tests/suite.c" \
         -L "$2" -lconclave -lcmocka -lpthread || die "the tests do not compile"
     export LD_LIBRARY_PATH=$build/client
     [[ $(ldd "$program") == *"=> $build/client/libconclave.so"* ]] || die "they would not use this library"
     for suite in "${suites[@]}"; do
-        TEST_SKIP=${skipped[$suite]:-} "$program" "client_$suite" "$build/client/conclave" || die "client_$suite has failed"
+        "$program" "client_$suite" "$build/client/conclave" || die "client_$suite has failed"
     done
 }
 case_linked() { run_released_tests "$old/source/include" "$old/build/client"; }

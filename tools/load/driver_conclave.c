@@ -249,6 +249,7 @@ static conclave_t *open_handle(const struct driver_options *given, uint32_t grou
                                char error[256]) {
     uint32_t slots = slots_of_handle(given);
     struct conclave_options options = {.endpoints = given->endpoints,
+                                       .polled = true, // no thread for each of many handles
                                        .group = group,
                                        .credentials = given->credentials,
                                        .revoke_on_exit = given->revoke_on_exit,

@@ -88,6 +88,9 @@ UNUSED(enum conclave_status blocking_refuse(enum conclave_status status))
 UNUSED(void background_lock(struct background *background))
 UNUSED(void background_unlock(struct background *background))
 UNUSED(bool background_revive(struct background *background))
+UNUSED(bool background_is_locked(const struct background *background))
+UNUSED(bool background_is_own_thread(const struct background *background))
+UNUSED(void background_end_callback(struct background *background, uint32_t depth))
 UNUSED(uint32_t background_leave(struct background *background))
 UNUSED(void background_return(struct background *background, uint32_t depth))
 
@@ -99,7 +102,7 @@ static bool check_block(void *context, uint64_t offset, const void *bytes, size_
 }
 
 static enum conclave_status save(struct played cluster) {
-    static conclave_t handle;
+    static conclave_t handle = {.standby = &handle.own_standby};
     struct conclave_backup_sink sink = {.write = check_block};
     played = cluster;
     return conclave_backup(&handle, &sink);

@@ -283,7 +283,8 @@ static void a_close_that_waits_reports_only_its_own_status(void **state) {
     ok(conclave_lease_revoke(other, brief));
     conclave_close(c);
     c = NULL;
-    assert_int_equal(losses + acquire_flags, 0);
+    assert_int_equal(losses, 3); // the brief lease, b and c, each once
+    assert_int_equal(acquire_flags, 0);
     assert_int_equal(answers, 1);
     is(CONCLAVE_CLOSED, last_status);
     soon(other, count("a", false) == 0);

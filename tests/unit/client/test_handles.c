@@ -170,7 +170,7 @@ static void waiting_recipes_renew_the_leases_of_all_groups(void **state) {
 static void lost_leases_can_always_be_replaced(void **state) {
     (void)state;
     char error[CONCLAVE_ERROR_BYTES];
-    struct conclave_options options = {.endpoints = live_endpoints(), .leases = 2};
+    struct conclave_options options = {.endpoints = live_endpoints(), .leases = 2, .polled = true};
     struct conclave_lease_options keep = {.ttl_ms = 500};
     conclave_handles_t *all = NULL;
     if (conclave_handles_open(&options, &all, error) != CONCLAVE_OK) fail_msg("%s", error);

@@ -123,6 +123,39 @@ static void bad_arguments_are_refused_at_once(void **state) {
     conclave_close(c);
 }
 
+static uint64_t count_requests(const conclave_t *c) {
+    return live_counter(c, "requests_sent") - live_counter(c, "requests_resent");
+}
+
+// Another request, such as the question for the members, may come at any time, but not each time.
+static void a_revision_is_compared_in_one_request(void **state) {
+    conclave_t *c = open_with((struct conclave_options){});
+    struct conclave_written seen, unseen, got;
+    uint64_t fewest = UINT64_MAX;
+    for (int round = 0; round < 3; round++) {
+        ok(conclave_key_put(c, "cas", 3, "a", 1, NULL, &seen));
+        ok(conclave_key_delete(c, "cas", 3, NULL, NULL));
+        struct conclave_write_options options = {.revision = seen.revision};
+        uint64_t before = count_requests(c);
+        is(CONCLAVE_CONFLICT, conclave_key_put(c, "cas", 3, "b", 1, &options, &got));
+        assert_true(got.revision == 0 && got.version == 0);
+        is(CONCLAVE_NOT_FOUND, conclave_key_delete(c, "cas", 3, &options, NULL));
+        ok(conclave_key_put(c, "cas", 3, value, CONCLAVE_VALUE_MAX, NULL, &unseen));
+        assert_int_equal(unseen.version, seen.version);
+        is(CONCLAVE_CONFLICT, conclave_key_put(c, "cas", 3, "b", 1, &options, &got));
+        assert_memory_equal(&got, &unseen, sizeof got);
+        is(CONCLAVE_CONFLICT, conclave_key_delete(c, "cas", 3, &options, NULL));
+        options.revision = unseen.revision;
+        ok(conclave_key_put(c, "cas", 3, "b", 1, &options, &got));
+        assert_int_equal(got.version, 2);
+        options.revision = got.revision;
+        ok(conclave_key_delete(c, "cas", 3, &options, NULL));
+        if (count_requests(c) - before < fewest) fewest = count_requests(c) - before;
+    }
+    assert_int_equal(fewest, 7);
+    conclave_close(c);
+}
+
 static void a_refusal_has_its_step_and_its_reason(void **state) {
     conclave_t *c = live_open();
     const struct conclave_result *result;
@@ -315,6 +348,7 @@ SUITE(client_keys) {
         cmocka_unit_test(arguments_are_copied_and_a_queue_owns_the_results),
         cmocka_unit_test(a_grant_fences_with_all_its_names_and_only_its_own_handle),
         cmocka_unit_test(bad_arguments_are_refused_at_once),
+        cmocka_unit_test(a_revision_is_compared_in_one_request),
         cmocka_unit_test(a_refusal_has_its_step_and_its_reason),
         cmocka_unit_test(a_call_that_asks_nobody_has_no_earlier_reason),
         cmocka_unit_test(a_wrong_argument_is_named),

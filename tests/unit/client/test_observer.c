@@ -15,8 +15,9 @@ static struct {
     void *context;
     struct conclave_watch watch;
     bool requires_quorum; // that watch
+    void (*on_quorum)(void *context, bool has_answered);
 } played;
-static conclave_t played_handle;
+static conclave_t played_handle = {.standby = &played_handle.own_standby};
 
 // The handle has no background thread.
 void background_lock(struct background *background) {
@@ -28,6 +29,14 @@ void background_unlock(struct background *background) {
 bool background_revive(struct background *background) {
     fail();
     return false;
+}
+bool background_is_own_thread(const struct background *background) {
+    fail();
+    return false;
+}
+
+void handle_tell_quorum(conclave_t *handle, uint64_t id, void (*on_quorum)(void *, bool)) {
+    played.on_quorum = on_quorum;
 }
 
 enum conclave_status conclave_leader_start(conclave_t *handle, const char *name,
@@ -107,10 +116,33 @@ static void silence_ends_only_an_observer_that_requires_a_quorum(void **state) {
     assert_int_equal(seen.status, CONCLAVE_TIMEOUT);
 }
 
+static void a_cut_off_observer_names_nobody_and_goes_on(void **state) {
+    const struct conclave_result silence = {CONCLAVE_TIMEOUT};
+    const struct conclave_event late = {CONCLAVE_GRANTED, .token = 8, .value = ""};
+    struct conclave_observer observer;
+    struct seen seen = {0};
+    assert_int_equal(conclave_observer_start(&played_handle, "o", &observer, on_change, &seen),
+                     CONCLAVE_OK);
+    leads(10, 7, "here");
+    played.on_quorum(played.watch.context, true);
+    assert_true(observer.known && seen.changes == 1);
+    for (int i = 0; i < 2; i++) played.on_quorum(played.watch.context, false);
+    played.watch.on_event(played.watch.context, &late);
+    played.on_quorum(played.watch.context, true);
+    played.done(played.context, &silence);
+    assert_true(!observer.known && seen.changes == 2 && seen.token == 0 && !seen.value[0]);
+    leads(20, 7, "here");
+    assert_true(observer.known && seen.changes == 3 && seen.token == 7);
+    played.watch.on_end(played.watch.context, CONCLAVE_COMPACTED, 30);
+    played.done(played.context, &silence);
+    assert_true(!observer.known && seen.changes == 4 && seen.status == CONCLAVE_OK);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_a_gap_hid_is_told_afterwards),
         cmocka_unit_test(silence_ends_only_an_observer_that_requires_a_quorum),
+        cmocka_unit_test(a_cut_off_observer_names_nobody_and_goes_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

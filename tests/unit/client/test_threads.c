@@ -16,6 +16,13 @@
 #define THREADS 6
 #define ROUNDS  100
 
+// Like soon(), but it does not drive any handle.
+#define AWAIT(condition)                                                                           \
+    do {                                                                                           \
+        for (int ms = 0; ms < 30000 && !(condition); ms++) (void)usleep(1000);                     \
+        assert_true(condition);                                                                    \
+    } while (0)
+
 static conclave_handles_t *open_shared(void) {
     struct conclave_options options = {.endpoints = live_endpoints(), .background = true};
     conclave_handles_t *all;
@@ -173,14 +180,13 @@ static conclave_handles_t *lead_in_a_callback(struct leader *leader, char name[2
     conclave_handles_t *all = open_shared();
     while (conclave_group_of(name, 2) != 1) name[0]++;
     conclave_t *c = conclave_handles_for(all, name);
-    ok(conclave_report_all_losses(conclave_handles_at(all, 0)));
     leader->options =
         (struct conclave_grant_options){.on_lost = note_grant_lost, .context = leader};
     const struct conclave_lease_options lease = {ttl_ms, .on_lost = note_lease_lost,
                                                  .context = leader};
     ok(conclave_lease_open(c, &lease, &leader->options.lease));
     ok(conclave_grant_acquire_start(c, name, &leader->options, lead_until_lost, leader));
-    soon(c, leader->leads);
+    AWAIT(leader->leads);
     return all;
 }
 
@@ -195,7 +201,8 @@ static void a_loss_passes_a_blocked_callback(void **state) {
     struct leader leader = {0};
     conclave_handles_t *all = lead_in_a_callback(&leader, (char[]){"a"}, 1500);
     conclave_t *c = conclave_handles_at(all, 1);
-    soon(c, leader.has_stopped);
+    conclave_watchdog(c, 1);
+    AWAIT(leader.has_stopped);
     ok(conclave_time(c, NULL)); // the handle goes on
     conclave_handles_close(all);
     assert_told_once(&leader, CONCLAVE_UNKNOWN);
@@ -235,7 +242,7 @@ static void a_loss_passes_a_run_of_short_callbacks(void **state) {
                                                  .context = &crowd.leader};
     uint64_t brief;
     ok(conclave_open(&options, &crowd.handle, NULL));
-    ok(conclave_report_all_losses(crowd.handle));
+    conclave_watchdog(crowd.handle, 1);
     crowd.kept.lease = live_lease(crowd.handle, 600000);
     ok(conclave_lease_open(crowd.handle, &lease, &brief));
     ok(conclave_grant_acquire_start(crowd.handle, "crowd", &crowd.kept, start_crowd, &crowd));
@@ -248,9 +255,6 @@ static void a_close_tells_losses_before_it_waits_for_a_callback(void **state) {
     struct leader leader = {0};
     conclave_handles_close(lead_in_a_callback(&leader, (char[]){"A"}, 600000));
     assert_told_once(&leader, CONCLAVE_CLOSED);
-    conclave_t *driven = live_open();
-    is(CONCLAVE_BAD_REQUEST, conclave_report_all_losses(driven));
-    conclave_close(driven);
 }
 
 struct latecomer {
@@ -289,7 +293,6 @@ static void a_grant_during_a_close_is_told_lost(void **state) {
     pthread_t waiter;
     late.handles = open_shared();
     late.handle = conclave_handles_for(late.handles, "late");
-    ok(conclave_report_all_losses(late.handle));
     late.leader.options = (struct conclave_grant_options){
         .kind = CONCLAVE_SHARED, .keep_ms = 600000, .on_lost = count_loss, .context = &late.leader};
     late.leader.options.lease = live_lease(late.handle, 600000);
@@ -319,7 +322,7 @@ static void wait_for_all_losses(void *context, uint64_t lease, enum conclave_sta
     chain->met += chain->told == CHAIN;
 }
 
-// The first on_lost keeps the handle from renewing, so the other leases run out.
+// While the first on_lost blocks, the watchdog lets the other leases run out.
 static void a_loss_passes_other_blocked_losses(void **state) {
     for (int closes = 0; closes < 2; closes++) {
         struct chain chain = {0};
@@ -328,15 +331,152 @@ static void a_loss_passes_other_blocked_losses(void **state) {
         const struct conclave_lease_options options = {
             closes ? 600000 : 1500, .on_lost = wait_for_all_losses, .context = &chain};
         uint64_t lease;
-        ok(conclave_report_all_losses(c));
         for (int i = 0; i < CHAIN; i++) ok(conclave_lease_open(c, &options, &lease));
         if (!closes) {
             ok(conclave_lease_revoke(other, lease));
+            conclave_watchdog(c, 1);
             for (int i = 0; i < 30000 && chain.met < CHAIN; i++) (void)usleep(1000);
         }
         conclave_handles_close(all);
         conclave_close(other);
         assert_int_equal(chain.met, CHAIN);
+    }
+}
+
+// ---------------------------------------------------------------- the standby thread
+
+#define BUSY_TTL_MS 3000
+
+enum occupation { ONLY_WORKS, HAS_A_LOOP, BLOCKS_ITS_LOOP, BLOCKS_THE_BACKGROUND, OCCUPATIONS };
+
+struct worker {
+    enum occupation occupation;
+    char name[8], kept[8];
+    conclave_t *handle;
+    uint64_t lease;
+    struct conclave_grant grant;
+    pthread_t thread;
+    _Atomic pthread_t told_on;
+    atomic_int losses, reason;
+    atomic_bool is_busy, may_go_on;
+};
+
+static void note_worker_lost(void *context, const struct conclave_grant *grant,
+                             enum conclave_status reason) {
+    struct worker *worker = context;
+    (void)conclave_grant_release_start(grant, NULL, NULL);
+    worker->told_on = pthread_self();
+    worker->reason = reason;
+    worker->losses++;
+}
+
+static void be_busy(void *context, const struct conclave_result *result) {
+    struct worker *worker = context;
+    worker->is_busy = true;
+    while (!worker->may_go_on && usleep(1000) == 0) (void)conclave_grant_held(&worker->grant);
+}
+
+static void *run_worker(void *context) {
+    struct worker *worker = context;
+    if (worker->occupation == HAS_A_LOOP) conclave_pump(worker->handle, 0);
+    if (worker->occupation <= HAS_A_LOOP)
+        be_busy(worker, NULL);
+    else if (conclave_time_start(worker->handle, be_busy, worker) == CONCLAVE_OK)
+        while (!worker->may_go_on) conclave_pump(worker->handle, 10);
+    (void)conclave_time(worker->handle, NULL);
+    for (int i = 0; i < 1000 && !worker->losses; i++) conclave_pump(worker->handle, 10);
+    return NULL;
+}
+
+// It holds one lock, and keeps another that it has released.
+static void start_worker(struct worker *worker, enum occupation occupation) {
+    *worker = (struct worker){occupation, {"{w}a"}, {"{w}A"}};
+    worker->name[3] += (char)occupation, worker->kept[3] += (char)occupation;
+    const struct conclave_options options = {live_endpoints(), .name = worker->name,
+                                             .background = occupation == BLOCKS_THE_BACKGROUND};
+    ok(conclave_open(&options, &worker->handle, NULL));
+    worker->lease = live_lease(worker->handle, BUSY_TTL_MS);
+    struct conclave_grant_options lock = {.lease = worker->lease, .keep_ms = 600000};
+    ok(conclave_grant_acquire(worker->handle, worker->kept, &lock, &worker->grant));
+    ok(conclave_grant_release(&worker->grant));
+    lock = (struct conclave_grant_options){
+        .lease = worker->lease, .on_lost = note_worker_lost, .context = worker};
+    ok(conclave_grant_acquire(worker->handle, worker->name, &lock, &worker->grant));
+    assert_int_equal(pthread_create(&worker->thread, NULL, run_worker, worker), 0);
+    AWAIT(worker->is_busy);
+}
+
+static void end_worker(struct worker *worker) {
+    bool has_loop = worker->occupation == HAS_A_LOOP || worker->occupation == BLOCKS_ITS_LOOP;
+    if (has_loop)
+        assert_int_equal(worker->losses, 0);
+    else
+        AWAIT(worker->losses);
+    worker->may_go_on = true;
+    assert_int_equal(pthread_join(worker->thread, NULL), 0);
+    assert_int_equal(worker->told_on == worker->thread, has_loop);
+    assert_true(conclave_lease_remaining_ms(worker->handle, worker->lease) > 0);
+    assert_true(live_counter(worker->handle, "standby_renewals") > 0);
+    conclave_close(worker->handle);
+    assert_int_equal(worker->losses, 1);
+    assert_int_equal(worker->reason, CONCLAVE_FORCED);
+}
+
+// Renewals alone would not do: the holder would miss a forced release, and keep unused locks.
+static void a_busy_holder_keeps_only_what_it_uses_and_hears_of_a_loss(void **state) {
+    static struct worker workers[OCCUPATIONS];
+    conclave_t *other;
+    ok(conclave_open(&(struct conclave_options){live_endpoints(), .name = "{w}"}, &other, NULL));
+    for (enum occupation i = 0; i < OCCUPATIONS; i++) start_worker(&workers[i], i);
+    (void)usleep(BUSY_TTL_MS * 1100);
+    uint64_t lease = live_lease(other, 60000);
+    for (struct worker *worker = workers; worker < workers + OCCUPATIONS; worker++) {
+        ok(live_lock(other, worker->kept, lease, 20000, NULL));
+        is(CONCLAVE_WOULD_BLOCK, live_lock(other, worker->name, lease, 0, NULL));
+        ok(conclave_lock_force_release(other, worker->name, 0, NULL));
+    }
+    (void)usleep(BUSY_TTL_MS * 500);
+    for (struct worker *worker = workers; worker < workers + OCCUPATIONS; worker++) {
+        AWAIT(!conclave_grant_held(&worker->grant));
+        end_worker(worker);
+    }
+    conclave_close(other);
+}
+
+static void note_reason(void *reason, uint64_t lease, enum conclave_status status) {
+    *(atomic_int *)reason = status;
+}
+
+static void a_holder_that_only_works_hears_that_its_lease_has_ended(void **state) {
+    conclave_t *c = live_open(), *other = live_open();
+    atomic_int expired = 0, revoked = 0;
+    uint64_t lease;
+    struct conclave_lease_options options = {1500, .on_lost = note_reason, .context = &revoked};
+    ok(conclave_lease_open(c, &options, &lease));
+    ok(conclave_lease_revoke(other, lease));
+    options.context = &expired;
+    ok(conclave_lease_open(other, &options, &lease));
+    conclave_watchdog(other, 1);
+    AWAIT(revoked && expired);
+    assert_int_not_equal(revoked, CONCLAVE_CLOSED);
+    assert_int_equal(expired, CONCLAVE_UNKNOWN);
+    ok(conclave_time(c, NULL));
+    conclave_close(c);
+    conclave_close(other);
+}
+
+static void every_handle_tells_its_close(void **state) {
+    for (int kind = 0; kind < 3; kind++) {
+        const struct conclave_options options = {live_endpoints(), .background = kind == 1,
+                                                 .polled = kind == 2};
+        atomic_int reason = 0;
+        const struct conclave_lease_options lease = {60000, .on_lost = note_reason,
+                                                     .context = &reason};
+        conclave_t *c;
+        ok(conclave_open(&options, &c, NULL));
+        ok(conclave_lease_open(c, &lease, NULL));
+        conclave_close(c);
+        assert_int_equal(reason, CONCLAVE_CLOSED);
     }
 }
 
@@ -349,6 +489,7 @@ static void structs_of_other_releases(void **state) {
     } newer = {.options = {.endpoints = live_endpoints(), .size = sizeof newer}};
     conclave_t *c;
     ok(conclave_open(&newer.options, &c, NULL));
+    ok(conclave_report_all_losses(c));
     conclave_close(c);
     newer.later = 1;
     is(CONCLAVE_BAD_REQUEST, conclave_open(&newer.options, &c, NULL));
@@ -367,6 +508,9 @@ SUITE(client_threads) {
         cmocka_unit_test(a_close_tells_losses_before_it_waits_for_a_callback),
         cmocka_unit_test(a_grant_during_a_close_is_told_lost),
         cmocka_unit_test(a_loss_passes_other_blocked_losses),
+        cmocka_unit_test(a_busy_holder_keeps_only_what_it_uses_and_hears_of_a_loss),
+        cmocka_unit_test(a_holder_that_only_works_hears_that_its_lease_has_ended),
+        cmocka_unit_test(every_handle_tells_its_close),
         cmocka_unit_test(structs_of_other_releases),
     };
     live_conclave = argv[1];
