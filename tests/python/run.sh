@@ -12,6 +12,9 @@ cd "$source"
 if [ "${1:-}" = --from ]; then
     git cat-file -e "$2^{commit}" 2> /dev/null || { echo "SKIPPED: this repository does not contain commit $2"; exit 77; }
     git archive "$2" tests/python tests/harness docs | tar -x -C "$work"
+    # These expect what the changelog ends: forms that run without a lock, and a close that tells nobody.
+    ended='a_lock_as_a_condition|a_failed_acquire_is_no_token|only_the_option_calls_on_lost'
+    sed -i -E "s/def test_($ended)\(/def ended_\1(/" "$work"/tests/python/test_*.py
     ln -s "$source/include" "$work" # a test compares the present package with its headers
 fi
 

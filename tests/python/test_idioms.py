@@ -36,14 +36,12 @@ class Idioms(unittest.IsolatedAsyncioTestCase):
             del guard
 
     def test_a_lock_as_a_condition(self):
-        with self.warns(DeprecationWarning, RuntimeWarning):
-            if not self.client.lock("condition", wait=0):
-                self.fail("it has always been true")
         first, second = self.client.lock("first"), self.client.lock("second")
-        with self.warns(DeprecationWarning), first and second:
-            pass
-        with self.warns(), first:
-            self.assertTrue(first)
+        self.assertRaisesRegex(TypeError, "acquire", bool, first)
+        with self.assertRaisesRegex(TypeError, "with first, second"), first and second:
+            self.fail("it holds only the second")
+        with self.warns(), first, second:
+            self.assertRaises(TypeError, bool, first)  # another thread may be the one that holds it
 
     def test_correct_programs_get_no_warning(self):
         with self.warns():
@@ -80,6 +78,8 @@ class Idioms(unittest.IsolatedAsyncioTestCase):
         self.assertTrue(inspect.iscoroutinefunction(lock.acquire))
         with self.warns(RuntimeWarning):
             lock.acquire()
+        with self.warns(RuntimeWarning):
+            self.assertRaisesRegex(TypeError, "await", bool, lock.acquire(blocking=False))
         await lock.acquire()
         with self.warns(RuntimeWarning):
             lock.release()

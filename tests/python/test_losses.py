@@ -46,11 +46,11 @@ class Closing(unittest.TestCase):
             self.assertRaises(conclave.LockLost, hold.release)
         return statuses, told
 
-    def test_only_the_option_calls_on_lost(self):
-        before, not_told = self.losses()
-        statuses, told = self.losses(report_all_losses=True)
-        self.assertEqual(statuses + [told.get(timeout=TIMEOUT_S) for _ in statuses], ["closed"] * 6)
-        self.assertEqual((before, not_told.qsize(), told.qsize()), (["lease_expired"] * 3, 0, 0))
+    def test_a_close_calls_on_lost_whatever_the_option_says(self):
+        for options in {}, dict(report_all_losses=False), dict(report_all_losses=True):
+            statuses, told = self.losses(**options)
+            self.assertEqual(statuses + [told.get(timeout=TIMEOUT_S) for _ in statuses], ["closed"] * 6)
+            self.assertEqual(told.qsize(), 0)
 
 
 class Shortages(WithClient):

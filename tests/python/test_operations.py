@@ -140,6 +140,7 @@ class Fencing(WithClient):
         c = self.client
         for call in (
             lambda: c.put("none", "", if_token=None),
+            lambda: c.put("none", "", lease=None),
             lambda: c.delete("none", if_token=None),
             lambda: c.add("none", if_token=None),
             lambda: c.force_release("none", None),
@@ -149,7 +150,9 @@ class Fencing(WithClient):
             lambda: txn.put("none", "", lease=None),
         ):
             self.assertRaisesRegex(TypeError, "acquire", call)
-        self.assertEqual(c.put("none", "", lease=None).version, 1)
+        self.assertRaisesRegex(TypeError, "pass 0", c.put, "none", "", if_revision=None)
+        self.assertRaises(conclave.InvalidArgument, c.put, "none", "", if_revision=0, if_exists=True)
+        self.assertIsNone(c.get("none"))
 
     def test_values_that_do_not_fit_into_one_answer(self):
         c, values = self.client, [b"x" * 700, b"y" * 700]

@@ -52,7 +52,7 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         cluster: int = 0,
         accept_open: bool = False,
         revoke_on_exit: bool = False,
-        report_all_losses: bool = False,
+        report_all_losses: bool = True,
         watchdog: float | None = None,
     ) -> None:
         """endpoints: "HOST:PORT,..." or a list; by default CONCLAVE_ENDPOINTS, or else those of `conclave dev`.
@@ -62,14 +62,13 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         cluster: use only nodes with this cluster id.
         accept_open: with credentials, also use nodes that are not secure yet.
         revoke_on_exit: if this process dies, others get its locks at once instead of after their TTL.
-        report_all_losses: close() also calls on_lost for all that is still held, with the status "closed".
+        report_all_losses: has no effect, because every client does that.
         watchdog: stop renewing locks when the program has been frozen for this long. That is a call that holds the
             GIL, or a blocked event loop that holds a lock. See also alive().
         """
         settings = Settings.of(endpoints, timeout, credentials, cluster, bool(accept_open))
         settings = settings._replace(
             revoke_on_exit=bool(revoke_on_exit),
-            report_all_losses=bool(report_all_losses),
             watchdog_ms=0 if watchdog is None else to_ms("watchdog", watchdog, 0.01),
         )
         self._connection = Connection(settings)
@@ -79,7 +78,7 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
         self._connection.alive()
 
     def close(self) -> None:
-        """Ends all operations and watches. Locks that are still held expire after their TTL."""
+        """Ends all operations and watches. Locks that are still held count as lost, and expire after their TTL."""
         if self._connection.close() and can_wait():
             block(self._connection.closing)
 

@@ -10,7 +10,7 @@ from . import _cache, _claims, _connection, _grants, _keys, _leases, _reading, _
 from ._base import BaseClient, documented_as
 from ._connection import Link
 from ._errors import Busy, Error
-from ._events import Events, Leaders, Stream
+from ._events import Events, Leaders, State, Stream
 from ._grants import Lease, Token
 from ._green import current_hub
 from ._hold import Hold
@@ -34,7 +34,7 @@ class _Iterator(Generic[T]):
             pass
         return taken
 
-    def __next__(self) -> T:
+    def _next(self) -> T:
         if (taken := self._take(None)) is None:
             raise StopIteration
         return taken[0]
@@ -55,18 +55,29 @@ class _Iterator(Generic[T]):
 class Watch(_Iterator[Event]):
     """An iterator over changes: each one once, and in order. It ends when it is closed."""
 
+    def __next__(self) -> Event:
+        return self._next()
+
     def next(self, timeout: float | None = None) -> Event | None:
         """The next event. None: there was none within the timeout, or the watch is closed."""
         return taken[0] if (taken := self._take(timeout)) else None
 
 
-class Observer(_Iterator[Leader | None]):
-    """An iterator over the present leader and each later one, or its new value. None: nobody leads."""
+class Observer(_Iterator[State]):
+    """An iterator over the present leader and each later one, or its new value. None: nobody leads, or see `known`."""
+
+    known = True
+    """False: the last None means that the cluster has been silent for the timeout. The observer goes on."""
+
+    def __next__(self) -> Leader | None:
+        leader, self.known = self._next()
+        return leader
 
     def next(self, timeout: float | None = None) -> Leader | None:
         """The next state. Raises Busy if there is none within the timeout, and Error if the observer is closed."""
         if taken := self._take(timeout):
-            return taken[0]
+            leader, self.known = taken[0]
+            return leader
         if self._events.closed:
             raise Error("The observer is closed.", "closed")
         raise Busy("The leader has not changed within the timeout.", "wait_timeout")

@@ -55,7 +55,6 @@ class Settings(NamedTuple):
     cluster: int
     accept_open: bool
     revoke_on_exit: bool = False
-    report_all_losses: bool = False
     watchdog_ms: int = 0
 
     @staticmethod
@@ -128,7 +127,6 @@ class Link:
     def __init__(self, settings: Settings, alive_in: set[int]) -> None:
         self.process = worker.process
         self.timeout = settings.timeout_ms / 1000
-        self.reports_all_losses = settings.report_all_losses
         self.groups = 0  # 0: not open
         self.grants: dict[tuple[int, int], Callable[[Answer], None]] = {}  # who gets the notices of each one
         self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key

@@ -6,7 +6,7 @@ import contextlib
 import ctypes
 import functools
 import os
-from typing import Callable, Generic, get_args
+from typing import Callable, Generic, NamedTuple, get_args
 
 from . import _native, _reading
 from ._claims import leader_of
@@ -132,8 +132,11 @@ class Stream(Generic[T]):
         self._subscription = Subscription(self._link, self._space, self._name, self._prefix, start, self._receive, True)
         self._group, self._paused_at = self._subscription.group, 0
         self._link.on_close.add(self._close)
-        if self._requires_quorum:
+        if self._checks_quorum():
             self._subscription.require_quorum()
+
+    def _checks_quorum(self) -> bool:
+        return self._requires_quorum
 
     def _unsubscribe(self) -> None:
         subscription, self._subscription = self._subscription, None
@@ -224,13 +227,22 @@ def _what(number: int) -> str:
     return decode_text(_native.what_name(number))
 
 
-class Leaders(Stream[Leader | None]):
-    """Reads the leader, and watches the election from there. After a gap in the history it reads again."""
+class State(NamedTuple):
+    """Of an election."""
+
+    leader: Leader | None
+    known: bool = True
+
+
+_NOT_KNOWN = State(None, False)
+
+
+class Leaders(Stream[State]):
+    """Reads the leader, and watches the election from there. After a gap or a silence it reads again."""
 
     def __init__(self, link: Callable[[], Link], name: str, require_quorum: bool) -> None:
         super().__init__(link, "election", encode_text(name), False, require_quorum)
-        self._leader: Leader | None = None
-        self._known = False
+        self._state: State | None = None  # the last one that was reported
 
     async def _open(self) -> None:
         while True:
@@ -240,28 +252,50 @@ class Leaders(Stream[Leader | None]):
             except NotFound as error:
                 leader, revision = None, error._answer.read_at
             except Unavailable:
-                if self._known and not self._requires_quorum:
-                    continue
-                raise
+                if self._state is None or self._requires_quorum:
+                    raise
+                self._report_silence()
+                continue
+            self._unsubscribe()
+            if self._state != State(leader):
+                self._report(State(leader))
             self._subscribe(revision + 1)
-            if leader != self._leader or not self._known:
-                self._report(leader)
             return
 
-    def _report(self, leader: Leader | None) -> None:
-        self._unread.append(leader)
-        self._leader, self._known = leader, True
+    def _open_again(self) -> None:
+        self._opening = Task(self._open)
+        self._opening.then(self._wake)
+        self._opening.start()
+
+    def _checks_quorum(self) -> bool:
+        return self._state != _NOT_KNOWN
+
+    def _report(self, state: State) -> None:
+        self._wake()
+        self._unread.append(state)
+        self._state = state
+
+    def _report_silence(self) -> None:
+        """The new watch reports nothing, but it ends if the nodes now belong to another cluster."""
+        if self._state != _NOT_KNOWN:
+            self._report(_NOT_KNOWN)
+            self._subscribe(0)
 
     def _on_event(self, answer: Answer) -> None:
+        if self._state == _NOT_KNOWN:
+            return
         if _what(answer.detail) in ("granted", "proclaimed"):
-            self._report(leader_of(answer))
-        elif self._leader and self._leader.token == answer.token:  # otherwise the new leader's event came first
-            self._report(None)
+            self._report(State(leader_of(answer)))
+        elif self._state and (leader := self._state.leader) and leader.token == answer.token:
+            self._report(State(None))  # with another token, the new leader's event came first
 
     def _on_end(self, error: Error) -> None:
+        is_reading = self._state == _NOT_KNOWN
         if isinstance(error, Compacted):
-            self._opening = Task(self._open)
-            self._opening.then(self._wake)
-            self._opening.start()
+            if not is_reading:
+                self._open_again()
+        elif isinstance(error, Unavailable) and not self._requires_quorum and not is_reading:
+            self._report_silence()
+            self._open_again()
         else:
             super()._on_end(error)

@@ -150,10 +150,7 @@ class Lease:
         self._over.resolve(None)
 
     def _on_close(self) -> None:
-        reports = self._link.reports_all_losses
-        if not reports:
-            self._on_lost = []
-        self._lose(LockLost("The client is closed.", "closed" if reports else "lease_expired"))
+        self._lose(LockLost("The client is closed.", "closed"))
         self._close()
 
     # The lease itself.

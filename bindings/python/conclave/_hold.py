@@ -4,11 +4,12 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import functools
+import inspect
 import sys
 import types
 import warnings
 import weakref
-from typing import TYPE_CHECKING, Any, Callable, Generic, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generator, Generic, Literal, TypeVar, overload
 
 from ._errors import Busy, Error, invalid
 from ._grants import Grant, Lease
@@ -101,10 +102,10 @@ class Hold(Generic[T]):
         self._reminder: object = weakref.ref(self, functools.partial(_warn_unused, _place_in_program()))
 
     def __bool__(self) -> bool:
-        if not self._leases:
-            message = "This object is always true, and acquires nothing: use acquire(blocking=False), or `is not None`."
-            warnings.warn(message, DeprecationWarning, stacklevel=2)
-        return True
+        raise TypeError(
+            "A lock, election or lease is no condition, because a test acquires nothing: use acquire(blocking=False), "
+            "`with first, second:`, `held` or `is not None`."
+        )
 
     @property
     def held(self) -> bool:
@@ -227,6 +228,37 @@ class Hold(Generic[T]):
         acquire, __exit__, __aexit__ = _Acquire(acquire), _Exit(__exit__), _Exit(__aexit__)
 
 
+class _Acquiring(Coroutine[Any, Any, T]):
+    """The coroutine of acquire(). A plain one is true, so `if lock.acquire():` would run without the lock."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:
+        self._coroutine = coroutine
+
+    def __bool__(self) -> bool:
+        raise TypeError("Nothing was acquired: write `await` before acquire().")
+
+    def __await__(self) -> Generator[Any, None, T]:
+        return self._coroutine.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._coroutine.throw(*error)
+
+    def close(self) -> None:
+        self._coroutine.close()
+
+
+def _never_true(acquire: Callable[..., Coroutine[Any, Any, T]]) -> Callable[..., _Acquiring[T]]:
+    @inspect.markcoroutinefunction
+    @functools.wraps(acquire)
+    def start(*arguments: Any, **options: Any) -> _Acquiring[T]:
+        return _Acquiring(acquire(*arguments, **options))
+
+    return start
+
+
 class AsyncHold(Hold[T]):
     """A Hold whose acquire() and release() are coroutines."""
 
@@ -256,7 +288,7 @@ class AsyncHold(Hold[T]):
         await Hold.__aexit__(self, None)
 
     if not TYPE_CHECKING:
-        acquire = _Acquire(acquire)
+        acquire = _Acquire(_never_true(acquire))
 
 
 def _end_soon(lease: Lease) -> None:

@@ -36,33 +36,47 @@ async def _write(
         raise
 
 
+def _comparison(if_revision: int | Omitted, if_version: int | None, least: int) -> dict[str, int]:
+    """The field of _native.WriteOptions, if there is one."""
+    if if_revision is None:
+        raise TypeError("if_revision is None, so nothing was changed: pass 0 for a key that does not exist.")
+    if isinstance(if_revision, Omitted):
+        return {} if if_version is None else {"version": in_range("if_version", if_version, least)}
+    if if_version is not None:
+        raise invalid("A write compares either if_revision or if_version.")
+    return {"revision": in_range("if_revision", if_revision, least)}
+
+
 async def put(
     link: Link,
     name: Name,
     value: Value,
     *,
+    if_revision: int | Omitted = OMITTED,
     if_version: int | None = None,
     if_exists: bool | None = None,
     if_token: Fence | Omitted = OMITTED,
-    lease: AnyLease | None = None,
+    lease: AnyLease | Omitted = OMITTED,
     ttl: float | None = None,
 ) -> Written:
     """Writes a key. Its value has at most 1.5 MiB.
 
-    if_version: raise Conflict unless it has this version; 0: unless it is new.
+    if_revision: compare and swap. Raise Conflict unless it has this revision; 0: unless it is new.
+    if_version: the same for its version, which comes again after a deletion or a restore.
     if_exists: True raises NotFound unless it exists, and False raises Conflict if it does.
     if_token: raise LockLost unless this token still holds its lock or leads.
     lease: delete the key when this lease ends, or the lock of this token. A token also counts as if_token.
     ttl: delete the key after this time, unless it is written again.
     """
     encoded, data = encode_name(name), encode_value(value, LARGE_BYTES_MAX)
-    fences = _steps.fences(link, given("if_token", if_token), lease)
-    if if_version is not None:
-        if if_exists not in (None, in_range("if_version", if_version, 0) != 0):
-            raise invalid("if_version and if_exists contradict each other.")
-        if_exists = None if if_version else False
-    how, ttl_ms = _steps.put_mode(if_exists), _steps.ttl_ms(ttl, lease)
-    answer = await _write(link, encoded, data, fences, lease, how=how, version=if_version or 0, ttl_ms=ttl_ms)
+    under, compared = given("lease", lease), _comparison(if_revision, if_version, 0)
+    fences = _steps.fences(link, given("if_token", if_token), under)
+    for what, number in compared.items():
+        if if_exists not in (None, number != 0):
+            raise invalid(f"if_{what} and if_exists contradict each other.")
+        if_exists = None if number else False
+    how, ttl_ms = _steps.put_mode(if_exists), _steps.ttl_ms(ttl, under)
+    answer = await _write(link, encoded, data, fences, under, how=how, ttl_ms=ttl_ms, **compared)
     return Written(answer.version, answer.revision)
 
 
@@ -84,11 +98,18 @@ async def put_sequential(link: Link, prefix: Name, value: Value, *, lease: AnyLe
     return decode_text(name)
 
 
-async def delete(link: Link, name: Name, *, if_version: int | None = None, if_token: Fence | Omitted = OMITTED) -> bool:
+async def delete(
+    link: Link,
+    name: Name,
+    *,
+    if_revision: int | Omitted = OMITTED,
+    if_version: int | None = None,
+    if_token: Fence | Omitted = OMITTED,
+) -> bool:
     """Deletes a key. False: it did not exist. The conditions are as for put()."""
-    version = 0 if if_version is None else in_range("if_version", if_version, 1)
+    compared = _comparison(if_revision, if_version, 1)
     try:
-        await _write(link, encode_name(name), None, _steps.fences(link, given("if_token", if_token)), version=version)
+        await _write(link, encode_name(name), None, _steps.fences(link, given("if_token", if_token)), **compared)
         return True
     except NotFound:
         return False

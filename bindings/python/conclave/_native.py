@@ -54,7 +54,7 @@ def _fields(declaration: str) -> list[tuple[str, Any]]:
 class Options(Sized):
     _fields_ = _fields(
         "text endpoints; u64 cluster; text name; u32 group groups timeout_ms operations leases locks watches;"
-        "pointer on_notice on_taken context; size size; u32 background reserved; text credentials;"
+        "pointer on_notice on_taken context; size size; u32 background polled; text credentials;"
         "u32 accept_open revoke_on_exit"
     )
 
@@ -105,7 +105,8 @@ class Step(ctypes.Structure):
 
 class WriteOptions(Sized):
     _fields_ = _fields(
-        "size size; u64 version; pointer grant; Step* fences; size fence_count; u64 lease ttl_ms; int how; u32 tag"
+        "size size; u64 version; pointer grant; Step* fences; size fence_count; u64 lease ttl_ms; int how; u32 tag;"
+        "u64 revision"
     )
 
 
@@ -238,8 +239,8 @@ resign = _start("resign_start", c_char_p, c_uint64)
 leader = _start("leader_start", c_char_p)
 call = _start("call_v1", c_void_p)
 key_get = _start("key_get_start", c_char_p, c_size_t, c_uint32)
-key_put = _start("key_put_start_v1", c_char_p, c_size_t, c_char_p, c_size_t, c_void_p)
-key_delete = _start("key_delete_start_v1", c_char_p, c_size_t, c_void_p)
+key_put = _start("key_put_start_v2", c_char_p, c_size_t, c_char_p, c_size_t, c_void_p)
+key_delete = _start("key_delete_start_v2", c_char_p, c_size_t, c_void_p)
 keys_list = _start("keys_list_start_v1", c_void_p)
 transact = _start("transact_start", c_void_p, c_size_t)
 cluster_time = _start("time_start")

@@ -97,7 +97,7 @@ async def wait_latch(link: Link, name: str, *, wait: float | None = None) -> Non
 
 async def set_barrier(link: Link, name: str, *, lease: AnyLease | Omitted = OMITTED) -> None:
     """Makes wait_barrier() wait until the barrier is lifted, or the lease ends. Raises Conflict if it is set."""
-    await _keys.put(link, name, b"", if_exists=False, lease=given("lease", lease))
+    await _keys.put(link, name, b"", if_exists=False, lease=lease)
 
 
 async def lift_barrier(link: Link, name: str) -> bool:
@@ -122,6 +122,10 @@ class _DoubleBarrier:
         self.member, self.count, self.lease = member, count, lease
         self.entered = 0  # the revision of `key`
 
+    async def create(self, name: str) -> int:
+        """Returns the revision."""
+        return (await _keys.put(self.link, name, b"", if_exists=False, lease=self.lease or OMITTED)).revision
+
     async def round(self) -> int:
         key = await _reading.get(self.link, self.name)
         return key.created if key else 0
@@ -143,7 +147,7 @@ class _DoubleBarrier:
         if not await self.is_complete():
             return 0
         try:
-            opening = (await _keys.put(self.link, self.opening, b"", if_exists=False, lease=self.lease)).revision
+            opening = await self.create(self.opening)
         except Conflict as error:
             opening = error._answer.revision
         if not await self.is_complete():
@@ -161,7 +165,7 @@ class _DoubleBarrier:
 
     async def create_key(self) -> None:
         try:
-            self.entered = (await _keys.put(self.link, self.key, b"", if_exists=False, lease=self.lease)).revision
+            self.entered = await self.create(self.key)
         except Conflict as error:
             sentence = f"The member '{self.member}' has already entered the barrier '{self.name}'"
             raise Conflict(f"{sentence}: leave it first, or use another name.", error.status) from None
@@ -260,7 +264,7 @@ async def join_group(link: Link, group: str, member: str, value: Value = b"", *,
         key = await _reading.get(link, name)
         if not key or key.lease != lease_for(link, lease, encode_text(name)):
             raise
-        await _keys.put(link, name, value, if_version=key.version, lease=lease)
+        await _keys.put(link, name, value, if_revision=key.revision, lease=lease)
 
 
 async def leave_group(link: Link, group: str, member: str) -> bool:

@@ -102,7 +102,7 @@ def _condition(link: Link, part: Condition | Grant) -> list[Step]:
     if not isinstance(part, Unchanged):
         raise TypeError(
             f"{part!r} is no comparison. Pass the Token of a lock or an election, txn.holds(name, token) "
-            "for a token that is a plain number, or a comparison such as txn.version(name) == 3."
+            "for a token that is a plain number, or a comparison such as txn.revision(name) == key.revision."
         )
     start, end = encode_name(part.start, least=0), encode_name(part.end, least=0)
     revision, count = in_range("revision", part.revision, 0), in_range("count", part.count, 0)

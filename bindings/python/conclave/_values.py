@@ -36,7 +36,7 @@ OMITTED = Omitted.OMITTED
 def given(what: str, argument: object) -> Any:
     """Returns the argument, or None if it was left out."""
     if argument is None:
-        raise TypeError(f"{what} is None, so nothing was changed: check that acquire() has returned a token.")
+        raise TypeError(f"{what} is None, so nothing was changed: check that acquire() gave a token, or leave it out.")
     return None if isinstance(argument, Omitted) else argument
 
 

@@ -15,7 +15,7 @@ from typing import Any, Callable, Concatenate, Coroutine, Generic, ParamSpec, Se
 from . import _cache, _claims, _connection, _grants, _keys, _leases, _reading, _recipes, _transactions
 from ._base import BaseClient, documented_as
 from ._connection import Link
-from ._events import Events, Leaders, Stream
+from ._events import Events, Leaders, State, Stream
 from ._grants import Lease, Token
 from ._hold import AsyncHold
 from ._values import Event, Key, Leader, Name, Space
@@ -32,7 +32,7 @@ class _Iterator(Generic[T]):
         self._events = events
         events.start(self)
 
-    async def __anext__(self) -> T:
+    async def _next(self) -> T:
         while (taken := self._events.take()) is None:
             if self._events.closed:
                 raise StopAsyncIteration
@@ -56,9 +56,19 @@ class _Iterator(Generic[T]):
 class Watch(_Iterator[Event]):
     """An iterator over changes: each one once, and in order. `async with` waits until it has begun."""
 
+    async def __anext__(self) -> Event:
+        return await self._next()
 
-class Observer(_Iterator[Leader | None]):
-    """An iterator over the present leader and each later one, or its new value. None: nobody leads."""
+
+class Observer(_Iterator[State]):
+    """An iterator over the present leader and each later one, or its new value. None: nobody leads, or see `known`."""
+
+    known = True
+    """False: the last None means that the cluster has been silent for the timeout. The observer goes on."""
+
+    async def __anext__(self) -> Leader | None:
+        leader, self.known = await self._next()
+        return leader
 
 
 def _awaiting(

@@ -3,7 +3,7 @@
     from conclave import txn
 
     outcome = client.transaction(
-        [token, txn.version("config") == 3],
+        [token, txn.revision("config") == key.revision],
         success=[txn.put("config", "new")],
         failure=[txn.get("config")],
     )
