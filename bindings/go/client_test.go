@@ -137,7 +137,7 @@ func TestBadInputIsAnError(t *testing.T) {
 
 func TestAWrongOptionIsNamed(t *testing.T) {
 	for said, option := range map[string]conclave.Option{
-		"option Wait. It takes: IfToken, IfVersion.": conclave.Wait(0),
+		"option Wait. It takes: IfToken, IfRevision, IfVersion.": conclave.Wait(0),
 		"option Present.":       conclave.Present(),
 		"option RequireQuorum.": conclave.RequireQuorum(),
 		"of Margin":             conclave.Margin(-1),

@@ -57,6 +57,10 @@ type Leader struct {
 	Value []byte
 	Token uint64
 	Lease uint64
+
+	// Only from an [Observer], with token 0: the cluster has been silent for the client's timeout.
+	// The observer goes on, and reports the leader when the cluster answers.
+	Unknown bool
 }
 
 // Leader returns the present leader. It is no error if nobody leads.
@@ -82,13 +86,17 @@ func (c *Client) Observe(ctx context.Context, name string, options ...Option) (*
 	r := newRequest(_CONCLAVE_AGENT_OBSERVE, name)
 	r.apply(options, optionRequireQuorum)
 	o := &Observer{leaders: make(chan Leader)}
-	leaderOf := func(e *Event) Leader { return Leader{Value: e.Value, Token: e.Token, Lease: e.Lease} }
 	if err := follow(ctx, c, &r, &o.stream, o.leaders, leaderOf); err != nil {
 		return nil, err
 	}
 	return o, nil
 }
 
-// Leaders returns the channel of the leaders. The token 0 means that nobody leads. The channel is
-// closed at the end of the observer: then call Err.
+func leaderOf(e *Event) Leader {
+	unknown := e.What == _CONCLAVE_LEADER_UNKNOWN
+	return Leader{Value: e.Value, Token: e.Token, Lease: e.Lease, Unknown: unknown}
+}
+
+// Leaders returns the channel of the leaders. The token 0 means that nobody leads, or that the
+// leader is Unknown. The channel is closed at the end of the observer: then call Err.
 func (o *Observer) Leaders() <-chan Leader { return o.leaders }

@@ -112,10 +112,10 @@ func ExampleClient_Watch() {
 }
 
 func ExampleError() {
-	_, err := client.Put(ctx, "missing", []byte("new"), conclave.IfVersion(3))
+	_, err := client.Put(ctx, "missing", []byte("new"), conclave.IfRevision(3))
 	var e *conclave.Error
 	if errors.As(err, &e) {
-		fmt.Println(e.Kind, "with version", e.Version)
+		fmt.Println(e.Kind, "with revision", e.Revision)
 	}
-	// Output: conflict with version 0
+	// Output: conflict with revision 0
 }

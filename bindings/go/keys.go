@@ -75,13 +75,13 @@ func (c *Client) list(ctx context.Context, r *request, options []Option) (Listin
 
 // Put writes a key. The value has at most 1.5 MiB.
 //
-// Options: [IfToken], [IfVersion], and [TTL] or [UnderLease].
+// Options: [IfToken], [IfRevision] or [IfVersion], and [TTL] or [UnderLease].
 func (c *Client) Put(
 	ctx context.Context, key string, value []byte, options ...Option,
 ) (Written, error) {
 	r := newRequest(_CONCLAVE_AGENT_PUT, key)
 	r.setValue(value)
-	r.apply(options, optionIfToken|optionIfVersion|optionTTL|optionUnderLease)
+	r.apply(options, optionIfToken|optionIfRevision|optionIfVersion|optionTTL|optionUnderLease)
 	a, err := c.call(ctx, &r)
 	if err != nil {
 		return Written{}, err
@@ -109,10 +109,10 @@ func (c *Client) PutSequential(
 
 // Delete deletes a key. It is no error if the key is missing.
 //
-// Options: [IfToken] and [IfVersion].
+// Options: [IfToken], and [IfRevision] or [IfVersion].
 func (c *Client) Delete(ctx context.Context, key string, options ...Option) (found bool, err error) {
 	r := newRequest(_CONCLAVE_AGENT_DELETE, key)
-	r.apply(options, optionIfToken|optionIfVersion)
+	r.apply(options, optionIfToken|optionIfRevision|optionIfVersion)
 	_, found, err = c.ask(ctx, &r, _CONCLAVE_NOT_FOUND)
 	return found, err
 }

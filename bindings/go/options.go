@@ -92,8 +92,13 @@ func IfToken(fence Fence) Option {
 	return Option{kind: optionIfToken, number: fence.fenceItem()}
 }
 
-// IfVersion makes a Put or Delete happen only if the key has this version. Otherwise the call
-// returns [ErrConflict]. With 0, Put writes only a new key.
+// IfRevision is a compare-and-swap: a Put or Delete happens only if the key's last change has this
+// revision, such as [Entry.Modified]. Otherwise the call returns [ErrConflict]. With 0, Put writes
+// only a new key.
+func IfRevision(revision uint64) Option { return Option{kind: optionIfRevision, number: revision} }
+
+// IfVersion is like [IfRevision] for the key's version, which comes again after a deletion or a
+// restore.
 func IfVersion(version uint64) Option { return Option{kind: optionIfVersion, number: version} }
 
 // NoValues makes Keys and Scan leave out the values.

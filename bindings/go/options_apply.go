@@ -23,6 +23,7 @@ const (
 	optionPriority
 	optionElection
 	optionIfToken
+	optionIfRevision
 	optionIfVersion
 	optionNoValues
 	optionPrefix
@@ -41,8 +42,8 @@ const (
 // optionNames has the order of the bits.
 var optionNames = [...]string{
 	"", "Wait", "TTL", "Margin", "Delay", "Note", "UnderLease", "Shared", "Permits", "Also", "Keep",
-	"TellWanted", "WithPolicy", "Priority", "Election", "IfToken", "IfVersion", "NoValues", "Prefix",
-	"Present", "Start", "InSpace", "RequireQuorum",
+	"TellWanted", "WithPolicy", "Priority", "Election", "IfToken", "IfRevision", "IfVersion",
+	"NoValues", "Prefix", "Present", "Start", "InSpace", "RequireQuorum",
 }
 
 // String lists the functions that make the options of the set.
@@ -109,6 +110,9 @@ func (r *request) applyOne(o *Option) {
 			r.refuse("A write takes one IfToken: use Commit for several.")
 		}
 		r.item = number
+	case optionIfRevision:
+		r.flags |= _CONCLAVE_AGENT_IF_REVISION
+		r.revision = number
 	case optionIfVersion:
 		r.flags |= _CONCLAVE_AGENT_IF_VERSION
 		r.version = number

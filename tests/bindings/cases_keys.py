@@ -32,6 +32,32 @@ def put_get_and_delete(scene):
 
 
 @case()
+def revisions(scene):
+    """A key that is deleted and created again has its old version, but not its old revision."""
+    client, key = scene.client(), scene.name("key")
+    hold = lock(client, scene.name("lock"))
+    for value, options in ("small", {}), ("fenced", dict(fence=hold)), ("large" * 300, {}):
+        seen = expect(client.put(key=key, value=value, if_revision=0, **options), version=1)
+        client.delete(key=key)
+        with refused("conflict", "conflict"):
+            client.put(key=key, value=value, if_revision=seen.revision, **options)
+        expect(client.delete(key=key, if_revision=seen.revision, **options), found=False)
+        unseen = expect(client.put(key=key, value="unseen"), version=seen.version)
+        for revision in 0, seen.revision:
+            with refused("conflict", "conflict"):
+                client.put(key=key, value=value, if_revision=revision, **options)
+        with refused("conflict", "conflict"):
+            client.delete(key=key, if_revision=seen.revision, **options)
+        expect(client.get(key=key), value=b"unseen", modified=unseen.revision)
+        swapped = expect(client.put(key=key, value=value, if_revision=unseen.revision, **options), version=2)
+        expect(client.delete(key=key, if_revision=swapped.revision, **options), found=True)
+    with refused("invalid_argument"):
+        client.put(key=key, value="", if_revision=1, if_version=1)
+    with refused("invalid_argument"):
+        client.delete(key=key, if_revision=0)
+
+
+@case()
 def versions(scene):
     client, key = scene.client(), scene.name("key")
     client.put(key=key, value="new", if_version=0)

@@ -181,20 +181,35 @@ def observers_outlast_faults(scene):
     all_see(NOBODY)
 
 
+def next_known(client, observer):
+    """On a busy machine, a short timeout can pass at any time."""
+    while not (state := next_event(client, observer)).known:
+        pass
+    return state
+
+
 @case(short="groups", together=True)
 def watches_require_a_quorum(scene):
-    """The node that goes on still answers the watches."""
-    name, strict, lenient = scene.name("name"), [], []
+    """The node that goes on still answers the watches. Without the option, an observer says that it does not know."""
+    name, strict, lenient, observers = scene.name("name"), [], [], []
+    candidate, election = scene.client(scene.own_driver()), scene.name("election")
+    leader = candidate.elect(name=election, value="here", ttl_ms=HOUR_MS)
     for client in (short_timeout_client(scene, scene.own_driver(language)) for language in scene.languages):
         options = dict(key=name, require_quorum=True)
         strict += [(client, client.watch(**options)), (client, client.watch(space="election", **options))]
         strict.append((client, client.observe(name=name, require_quorum=True)))
         lenient.append((client, client.watch(key=name)))
+        observers.append((client, client.observe(name=election)))
+        expect(next_known(*observers[-1]), token=leader.token)
     with scene.cluster.paused(running=1):
         for client, watch in strict:
             with refused("unavailable", "timeout"):
                 equal(next_leaders(client, watch), [NOBODY])  # only an observer gets this far
                 next_event(client, watch)
+        for client, each in observers:
+            expect(next_event(client, each), known=False, token=0, value=b"")
+    for client, each in observers:
+        expect(next_known(client, each), token=leader.token, value=b"here")
     revision = scene.client(client.driver).put(key=name, value="").revision
     for client, watch in lenient:
         expect(next_event(client, watch), revision=revision)

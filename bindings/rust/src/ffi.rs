@@ -20,6 +20,7 @@ pub const CONCLAVE_AGENT_SEQUENTIAL: u32 = 32;
 pub const CONCLAVE_AGENT_PREFIX: u32 = 64;
 pub const CONCLAVE_AGENT_PRESENT: u32 = 128;
 pub const CONCLAVE_AGENT_REQUIRE_QUORUM: u32 = 256;
+pub const CONCLAVE_AGENT_IF_REVISION: u32 = 512;
 pub const CONCLAVE_AGENT_ACQUIRE: u32 = 1;
 pub const CONCLAVE_AGENT_RELEASE: u32 = 2;
 pub const CONCLAVE_AGENT_UPGRADE: u32 = 3;
@@ -132,6 +133,7 @@ pub const CONCLAVE_PUT: u32 = 7;
 pub const CONCLAVE_DELETED: u32 = 8;
 pub const CONCLAVE_DECIDED: u32 = 9;
 pub const CONCLAVE_PUT_UNREAD: u32 = 32;
+pub const CONCLAVE_LEADER_UNKNOWN: u32 = 33;
 
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]

@@ -179,6 +179,8 @@ pub enum What {
     Deleted = ffi::CONCLAVE_DELETED,
     /// The decision was made.
     Decided = ffi::CONCLAVE_DECIDED,
+    /// Only for the observer of a polled client: the cluster has been silent for the timeout.
+    LeaderUnknown = ffi::CONCLAVE_LEADER_UNKNOWN,
 }
 
 impl What {
@@ -194,6 +196,7 @@ impl What {
             ffi::CONCLAVE_PUT_UNREAD => Self::PutUnread,
             ffi::CONCLAVE_DELETED => Self::Deleted,
             ffi::CONCLAVE_DECIDED => Self::Decided,
+            ffi::CONCLAVE_LEADER_UNKNOWN => Self::LeaderUnknown,
             _ => Self::Unknown,
         }
     }

@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::dispatch::Inbox;
 use crate::error::Result;
 use crate::signal::Listener;
-use crate::values::{Event, Leader};
+use crate::values::{Event, Leader, What};
 
 /// The agent lets a reader add up this many bytes before it reports them.
 const UNREPORTED_BYTES_MAX: usize = 64 << 10;
@@ -30,11 +30,20 @@ pub struct Watch<T = Event> {
     convert: fn(Event) -> T,
     unreported_bytes: usize,
     has_yielded_error: bool,
+    known: bool,
 }
 
 /// The present leader of an election, and then each change of the leader or its value. `None` means
-/// that nobody leads.
+/// that nobody leads, or that no leader is [`known`](Watch::known).
 pub type Observer = Watch<Option<Leader>>;
+
+impl Observer {
+    /// False if the last item was `None` because the cluster has been silent for the client's
+    /// timeout. The observer goes on, and reports the leader when the cluster answers.
+    pub fn known(&self) -> bool {
+        self.known
+    }
+}
 
 impl<T> Watch<T> {
     pub(crate) fn open(client: &Client, call: &Call<'_>, convert: fn(Event) -> T) -> Result<Self> {
@@ -47,6 +56,7 @@ impl<T> Watch<T> {
             convert,
             unreported_bytes: 0,
             has_yielded_error: false,
+            known: true,
         })
     }
 
@@ -97,6 +107,7 @@ impl<T> Watch<T> {
 
     fn count(&mut self, taken: Result<(Event, usize)>) -> Result<T> {
         let (event, bytes) = taken?;
+        self.known = event.what != What::LeaderUnknown;
         self.unreported_bytes += bytes;
         if self.unreported_bytes >= UNREPORTED_BYTES_MAX {
             self.client.agent().read(self.item, self.unreported_bytes);

@@ -283,6 +283,7 @@ template <class Options> Options fenced(const Json &command) {
 Answer do_put(const Json &command) {
     const std::string key = command["key"].bytes(), value = command["value"].bytes();
     auto options = fenced<PutOptions>(command);
+    if (command["if_revision"].exists()) options.if_revision(command["if_revision"].number());
     if (command["if_version"].exists()) options.if_version(command["if_version"].number());
     if (command["lease"].exists()) options.lease(leases.at(command["lease"]));
     if (command["ttl_ms"].exists()) options.ttl(time_of(command["ttl_ms"]));
@@ -302,6 +303,7 @@ Answer do_put(const Json &command) {
 
 Answer do_delete(const Json &command) {
     auto options = fenced<EraseOptions>(command);
+    if (command["if_revision"].exists()) options.if_revision(command["if_revision"].number());
     if (command["if_version"].exists()) options.if_version(command["if_version"].number());
     auto found = client(command).erase(command["key"].bytes(), options);
     if (!found.has_value()) return found.error();
@@ -433,7 +435,11 @@ Answer next_leader(Observer &observer, Duration wait) {
     if (!next) return next.error();
     if (!*next) return Json().flag("found", false);
     const Leader leader = (*next)->value_or(Leader{});
-    return Json().flag("found", true).number("token", leader.token).bytes("value", leader.value);
+    return Json()
+        .flag("found", true)
+        .flag("known", observer.known())
+        .number("token", leader.token)
+        .bytes("value", leader.value);
 }
 
 Answer do_next(const Json &command) {

@@ -24,7 +24,7 @@ headline "the tests"
 "$OUT/tests" --gtest_brief=1 | tee "$work/said"
 grep -q 'PASSED  ] [1-9]' "$work/said" || die "no test has run"
 
-headline "the warnings"
+headline "the warnings and the refusals"
 for compiler in g++ "clang++$LLVM_SUFFIX"; do
     command -v $compiler > /dev/null || continue
     $compiler "${LANGUAGE[@]}" -Wno-error -fsyntax-only "$HERE/warnings.cpp" 2> "$work/said" &&
@@ -34,6 +34,11 @@ for compiler in g++ "clang++$LLVM_SUFFIX"; do
             { print "not expected: " $0; wrong = 1 }
             END { for (line in missing) { print "no warning in line " line; wrong = 1 }; exit wrong }' \
             "$HERE/warnings.cpp" "$work/said" || die "$compiler: $(grep error "$work/said")"
+    ! $compiler "${LANGUAGE[@]}" -fsyntax-only "$HERE/refused.cpp" 2> "$work/said" || die "$compiler refuses nothing"
+    while IFS=: read -r line text; do
+        grep -q "refused.cpp:$line:" "$work/said" && grep -v '^ *[0-9]* |' "$work/said" | grep -F "${text#*// }" > /dev/null ||
+            die "$compiler does not refuse line $line of refused.cpp"
+    done < <(grep -n '^ .* // ' "$HERE/refused.cpp")
 done
 
 headline "the programs of the guide, without exceptions"

@@ -9,31 +9,18 @@ using namespace Conclave;
 void work();
 
 void guards_that_end_at_once(Client &client, PolledClient &polled) {
-    if (client.try_lock("x")) work();                 // Keep it in a variable
-    if (!client.elect("x", "")) return;               // Keep it in a variable
-    while (!polled.lock_all({"x", "y"})) continue;    // Keep it in a variable
-    if (client.lock("x")->held()) work();             // Keep it in a variable
     client.lock("x").value();                         // Keep it in a variable
     *client.lock("x");                                // Keep it in a variable
     client.elect("x", "").value();                    // Keep it in a variable
     client.lease("x").value();                        // Keep it in a variable
     client.lock("x");                                 // keep it in a variable
     client.watch("x", {}, [](auto) {}).value();       // Keep it in a variable
-    if (client.observe("x", {}, [](auto) {})) work(); // Keep it in a variable
     polled.batch();                                   // Keep it in a variable
 }
 
 void futures(std::future<Result<Lock>> &result, std::future<Lock> &lock) {
-    if (result.get()) work(); // Keep it in a variable
     result.get();             // keep it in a variable
     lock.get();               // Keep it in a variable
-}
-
-void other_temporaries(Client &client, Transaction &parts) {
-    parts.then(txn::put("x", "", client.lease("x").value()));        // Keep it in a variable
-    auto lock = Client::open()->lock("x");                           // Keep it in a variable
-    for (auto &entry : client.keys("x")->entries) entry.key.clear(); // Write `.value().`
-    for (auto &one : client.transaction(parts)->results) one = {};   // Write `.value().`
 }
 
 bool correct_code(Client &client, const Lease &lease, std::vector<Result<Lock>> &all) {
@@ -44,11 +31,13 @@ bool correct_code(Client &client, const Lease &lease, std::vector<Result<Lock>> 
     if (client.put("x", "") && client.get("x").has_value() && client.get("x")->has_value()) work();
     client.put("x", "", PutOptions().lease({})).value();
     for (auto &entry : client.keys("x").value().entries) entry.key.clear();
-    return std::all_of(all.begin(), all.end(), std::mem_fn(&Result<Lock>::has_value)) &&
+    (void)client.observe("x", {}, [](auto, bool known) { known ? work() : void(); });
+    (void)txn::put("x", "", lease);
+    return std::all_of(all.begin(), all.end(), [](auto &each) { return each.has_value(); }) &&
            std::mem_fn(&Lock::held)(lock);
 }
 
-// The warnings leave programs a way to take the addresses of these functions.
+// The checks leave programs a way to take the addresses of these functions.
 bool (Result<Lock>::*has_value)() const noexcept = &Result<Lock>::has_value;
 bool (Result<Lock>::*is_true)() const noexcept = &Result<Lock>::operator bool;
 Lock *(Result<Lock>::*arrow)() = &Result<Lock>::operator->;

@@ -212,7 +212,7 @@ class Command:
 
     def open(self):
         settings = self.options("endpoints", "credentials", "timeout_ms", "revoke_on_exit", "watchdog_ms")
-        client = conclave.Client(**settings, report_all_losses=True)
+        client = conclave.Client(**settings)
         twins[client] = conclave.aio.Client(**settings)
         client.counters()  # the first call connects
         known[self.fields["id"]] = client
@@ -280,7 +280,7 @@ class Command:
         return listing(self.client.scan(self.key, self.fields["end"]))
 
     def put(self):
-        more = self.options("fence", "if_version", "lease", "ttl_ms")
+        more = self.options("fence", "if_revision", "if_version", "lease", "ttl_ms")
         if self.fields.get("cancellable"):
             return as_task(self.fields, twins[self.client].put(self.key, self.value, **more))._asdict()
         if not self.fields.get("sequential"):
@@ -289,7 +289,7 @@ class Command:
         return dict(key=name.encode(errors="surrogateescape"), revision=int(name[-20:]), version=1)
 
     def delete(self):
-        return dict(found=self.client.delete(self.key, **self.options("fence", "if_version")))
+        return dict(found=self.client.delete(self.key, **self.options("fence", "if_revision", "if_version")))
 
     def add(self):
         return dict(sum=self.client.add(self.key, self.fields["addend"], **self.options("fence")))
@@ -324,7 +324,7 @@ class Command:
         except conclave.Busy:
             return dict(found=False)
         if isinstance(watch, conclave.Observer):
-            return dict((event or conclave.Leader(b"", 0))._asdict(), found=True)
+            return dict((event or conclave.Leader(b"", 0))._asdict(), found=True, known=watch.known)
         return dict(event._asdict(), found=True, key=event.raw_name) if event else dict(found=False)
 
     def unwatch(self):

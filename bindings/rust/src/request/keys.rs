@@ -90,7 +90,15 @@ macro_rules! fence_option {
 fence_option!(Put, Delete, Add);
 
 impl<F> Put<'_, F> {
-    /// Fails with [`ErrorKind::Conflict`] unless the key has this version. With 0, it must be new.
+    /// Compare and swap: fails with [`ErrorKind::Conflict`] unless the key's last change has this
+    /// revision, such as [`Entry::modified`](crate::Entry::modified). With 0, it must be new.
+    pub fn if_revision(mut self, revision: u64) -> Self {
+        self.call.flags |= ffi::CONCLAVE_AGENT_IF_REVISION;
+        self.call.revision = revision;
+        self
+    }
+
+    /// The same for the key's version, which comes again after a deletion or a restore.
     pub fn if_version(mut self, version: u64) -> Self {
         self.call.flags |= ffi::CONCLAVE_AGENT_IF_VERSION;
         self.call.version = version;
@@ -123,7 +131,14 @@ impl<F> PutSequential<'_, F> {
 }
 
 impl<F> Delete<'_, F> {
-    /// Fails with [`ErrorKind::Conflict`] if the key has another version.
+    /// Fails with [`ErrorKind::Conflict`] if the key's last change has another revision.
+    pub fn if_revision(mut self, revision: u64) -> Self {
+        self.call.flags |= ffi::CONCLAVE_AGENT_IF_REVISION;
+        self.call.revision = revision;
+        self
+    }
+
+    /// The same for the key's version, which comes again after a deletion or a restore.
     pub fn if_version(mut self, version: u64) -> Self {
         self.call.flags |= ffi::CONCLAVE_AGENT_IF_VERSION;
         self.call.version = version;

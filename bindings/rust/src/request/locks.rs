@@ -52,7 +52,8 @@ request! {
 
 request! {
     /// The request of [`Client::observe`]. A polled client gets an event with the token and the
-    /// value of each leader. The token 0 means that nobody leads.
+    /// value of each leader. The token 0 means that nobody leads, or that the leader is
+    /// [unknown](crate::What::LeaderUnknown).
     Observe
 }
 

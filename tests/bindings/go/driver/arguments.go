@@ -60,6 +60,9 @@ func (c *command) options() (options []conclave.Option) {
 	if c.Permits != nil {
 		add(true, conclave.Permits(*c.Permits))
 	}
+	if c.IfRevision != nil {
+		add(true, conclave.IfRevision(*c.IfRevision))
+	}
 	if c.IfVersion != nil {
 		add(true, conclave.IfVersion(*c.IfVersion))
 	}

@@ -40,6 +40,7 @@ type command struct {
 	Permits                                     *int
 	Conditions, Success, Failure                []command
 
+	IfRevision *uint64 `json:"if_revision"`
 	IfVersion  *uint64 `json:"if_version"`
 	IsPrefix   bool    `json:"is_prefix"`
 	TellWanted bool    `json:"tell_wanted"`

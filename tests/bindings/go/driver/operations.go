@@ -152,7 +152,9 @@ func (c *command) nextLeader(observer *conclave.Observer) (fields, error) {
 		if !found {
 			return fields{"found": false}, observer.Err()
 		}
-		return fields{"found": true, "token": leader.Token, "value": hexBytes(leader.Value)}, nil
+		return fields{
+			"found": true, "known": !leader.Unknown, "token": leader.Token, "value": hexBytes(leader.Value),
+		}, nil
 	case <-time.After(duration(*c.WaitMs)):
 		return fields{"found": false}, nil
 	}

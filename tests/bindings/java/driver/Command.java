@@ -13,6 +13,7 @@ import conclave.LockOptions;
 import conclave.Watch;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -219,8 +220,11 @@ final class Command {
       return Results.found(watch.next(wait).map(Results::event));
     }
     try {
-      Leader leader = ((LeaderObserver) stream).next(wait).orElse(new Leader(0, Bytes.EMPTY, 0));
-      return Results.found(Optional.of(Results.leader(leader)));
+      LeaderObserver observer = (LeaderObserver) stream;
+      Leader leader = observer.next(wait).orElse(new Leader(0, Bytes.EMPTY, 0));
+      Map<String, Object> state = new HashMap<>(Results.leader(leader));
+      state.put("known", observer.known());
+      return Results.found(Optional.of(state));
     } catch (TimeoutException unchanged) {
       return Results.found(Optional.empty());
     }

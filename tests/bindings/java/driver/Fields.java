@@ -114,6 +114,7 @@ final class Fields {
   WriteOptions writeOptions() {
     WriteOptions options = new WriteOptions();
     given("fence", name -> options.ifToken(known(name, Grant.class)));
+    given("if_revision", name -> options.ifRevision(number(name)));
     given("if_version", name -> options.ifVersion(number(name)));
     given("lease", name -> options.lease(known(name, Lease.class)));
     given("ttl_ms", name -> options.ttl(duration(name)));

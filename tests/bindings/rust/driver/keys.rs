@@ -130,6 +130,7 @@ fn put(client: &Client, command: Fields, key: &[u8], value: &[u8]) -> Answer {
     let request = client.put(key, value);
     let request = command.apply(request, "fence", item, |r, fence| r.if_token(&fence));
     let request = command.apply(request, "lease", item, |r, lease| r.lease(&lease));
+    let request = command.apply(request, "if_revision", Fields::number, Put::if_revision);
     let request = command.apply(request, "if_version", Fields::number, Put::if_version);
     let request = command.apply(request, "ttl_ms", Fields::time, Put::ttl);
     let written = if command.is("cancellable") {
@@ -151,7 +152,7 @@ fn watch(client: &Client, command: Fields, name: &[u8]) -> Answer {
     let request = command.flag(request, "present", OpenWatch::present);
     let request = command.apply(request, "start", Fields::number, OpenWatch::start);
     let request = command.flag(request, "require_quorum", OpenWatch::require_quorum);
-    Ok(keep(command, request.run()?, |event: Event| {
+    Ok(keep(command, request.run()?, |_, event: Event| {
         object! {
             found: true,
             what: event.what.to_string(),
@@ -166,15 +167,22 @@ fn watch(client: &Client, command: Fields, name: &[u8]) -> Answer {
 fn observe(client: &Client, command: Fields) -> Answer {
     let request = client.observe(command.text("name"));
     let request = command.flag(request, "require_quorum", Observe::require_quorum);
-    Ok(keep(command, request.run()?, |leader| match leader {
+    Ok(keep(command, request.run()?, |from, leader| match leader {
         Some(Leader { token: 0, .. }) => panic!("nobody leads, but there is a leader"),
-        Some(leader) => object! { found: true, token: leader.token, value: hex(&leader.value) },
-        None => object! { found: true, token: 0, value: "" },
+        Some(Leader { token, value, .. }) => {
+            object! { found: true, known: from.known(), token: token, value: hex(&value) }
+        }
+        None => object! { found: true, known: from.known(), token: 0, value: "" },
     }))
 }
 
-fn keep<T: 'static>(command: Fields, mut watch: Watch<T>, fields: fn(T) -> JsonValue) -> JsonValue {
-    let next: Next = Box::new(move |context| watch.poll_next(context).map_ok(fields));
+fn keep<T: 'static>(
+    command: Fields,
+    mut watch: Watch<T>,
+    fields: fn(&Watch<T>, T) -> JsonValue,
+) -> JsonValue {
+    let next: Next =
+        Box::new(move |context| watch.poll_next(context).map_ok(|item| fields(&watch, item)));
     WATCHES.add(command.id(), (Mutex::new(Some(next)), Stop::default()));
     object! {}
 }
@@ -208,6 +216,8 @@ pub fn execute(client: &Client, command: Fields) -> Answer {
         "put" => put(client, command, key, value)?,
         "delete" => {
             let request = command.apply(client.delete(key), "fence", item, |r, f| r.if_token(&f));
+            let request =
+                command.apply(request, "if_revision", Fields::number, Delete::if_revision);
             let request = command.apply(request, "if_version", Fields::number, Delete::if_version);
             object! { found: request.run()? }
         }

@@ -141,8 +141,12 @@ template <class Self> class WriteOptions {
     explicit WriteOptions(conclave_agent_operation operation) noexcept
         : call_(detail::call_of(operation)) {}
     Self &self() noexcept { return static_cast<Self &>(*this); }
+    Self &compare_revision(std::uint64_t revision) noexcept {
+        call_.flags |= CONCLAVE_AGENT_IF_REVISION;
+        return call_.revision = revision, self();
+    }
     Self &compare(std::uint64_t version) noexcept {
-        call_.flags = CONCLAVE_AGENT_IF_VERSION;
+        call_.flags |= CONCLAVE_AGENT_IF_VERSION;
         return call_.version = version, self();
     }
     conclave_agent_call raw() const noexcept { return call_; }
@@ -169,8 +173,10 @@ class PutOptions : public WriteOptions<PutOptions> {
   public:
     PutOptions() noexcept : WriteOptions(CONCLAVE_AGENT_PUT) {}
 
-    /// Write only if the key has this version, and otherwise fail with ErrorKind::Conflict. With 0,
-    /// it writes only a new key.
+    /// Compare and swap: write only if the key's last change has this revision, such as
+    /// Entry::modified, and otherwise fail with ErrorKind::Conflict. With 0, it writes only a new key.
+    PutOptions &if_revision(std::uint64_t revision) noexcept { return compare_revision(revision); }
+    /// The same for the key's version, which comes again after a deletion or a restore.
     PutOptions &if_version(std::uint64_t version) noexcept { return compare(version); }
     /// The cluster deletes the key when this lease ends.
     PutOptions &lease(const Lease &under) noexcept {
@@ -188,7 +194,9 @@ class EraseOptions : public WriteOptions<EraseOptions> {
   public:
     EraseOptions() noexcept : WriteOptions(CONCLAVE_AGENT_DELETE) {}
 
-    /// Delete only if the key has this version, and otherwise fail with ErrorKind::Conflict.
+    /// As PutOptions::if_revision().
+    EraseOptions &if_revision(std::uint64_t revision) noexcept { return compare_revision(revision); }
+    /// As PutOptions::if_version().
     EraseOptions &if_version(std::uint64_t version) noexcept { return compare(version); }
 };
 

@@ -213,7 +213,8 @@ template <class CallbackText> class Operations {
 
     /// Calls `callback(Result<std::optional<BasicLeader<CallbackText>>>)` with the present leader
     /// of an election, and after each change of the leader or its value. The optional is empty
-    /// while nobody leads. It ends as a watch does.
+    /// while nobody leads, or none is known. A second parameter `bool known` tells these apart, as
+    /// Observer::known() does. It ends as a watch does.
     template <class Callback>
     Result<Subscription> observe(std::string_view name, const ObserveOptions &options,
                                  Callback callback) {

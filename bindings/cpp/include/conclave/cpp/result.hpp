@@ -53,7 +53,7 @@ enum class ErrorKind {
     Unavailable = CONCLAVE_FAILURE_UNAVAILABLE,
     /// No final answer came. The change may have happened.
     UnknownOutcome = CONCLAVE_FAILURE_UNKNOWN_OUTCOME,
-    /// The key has another version, or a condition of a commit is false.
+    /// The key has another revision or version, or a condition of a commit is false.
     Conflict = CONCLAVE_FAILURE_CONFLICT,
     /// Something that the call needs does not exist.
     NotFound = CONCLAVE_FAILURE_NOT_FOUND,
@@ -150,29 +150,15 @@ template <class T> constexpr bool is_guard = is_one_of<T, Lock, Leadership, Leas
 template <class T> constexpr bool is_client = is_one_of<T, Client, PolledClient>;
 template <class T> constexpr bool has_list = is_one_of<T, Page, Outcome>;
 
-// The result of `->` on a temporary Result.
-template <class T> struct Temporary {
-    template <class U = T, std::enable_if_t<is_guard<U>, int> = 0>
-    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] T *operator->() const noexcept {
-        return value;
-    }
-    template <class U = T, std::enable_if_t<is_client<U>, int> = 0>
-    [[deprecated("this client closes at once, and loses its locks. Keep it in a variable")]] T *
-    operator->() const noexcept {
-        return value;
-    }
-    template <class U = T, std::enable_if_t<has_list<U>, int> = 0>
-    [[deprecated("this list ends before a loop over it begins. Write `.value().` for `->`")]] T *
-    operator->() const noexcept {
-        return value;
-    }
-    operator T *() const noexcept { return value; }
-
-    T *value;
-};
-
-template <class T>
-using Arrow = std::conditional_t<is_guard<T> || is_client<T> || has_list<T>, Temporary<T>, T *>;
+// Is `->` on a temporary Result allowed? The messages say what to write instead.
+template <class T> constexpr bool outlasts_its_result() {
+    static_assert(!is_guard<T>, CONCLAVE_TEMPORARY_GUARD);
+    static_assert(!is_client<T>,
+                  "this client closes at once, and loses its locks. Keep it in a variable");
+    static_assert(!has_list<T>,
+                  "this list ends before a loop over it begins. Write `.value().` for `->`");
+    return true;
+}
 
 } // namespace detail
 
@@ -181,7 +167,7 @@ using Arrow = std::conditional_t<is_guard<T> || is_client<T> || has_list<T>, Tem
 /// If there is no value, value(), `*` and `->` throw an Exception. With `-fno-exceptions`, they
 /// print the error and abort.
 ///
-/// The compiler warns if a condition is a temporary Result whose guard ends at once, and if `->`
+/// The compiler refuses to test a temporary Result whose guard ends at once, and a `->` that
 /// reaches into a temporary guard, client or list.
 template <class T> class CONCLAVE_NODISCARD(CONCLAVE_UNUSED_RESULT) Result {
   public:
@@ -205,10 +191,19 @@ template <class T> class CONCLAVE_NODISCARD(CONCLAVE_UNUSED_RESULT) Result {
     // For temporaries. The general operators have other template parameters, so they need no `&`,
     // which would change the types of programs' pointers to them.
     template <class U = T, std::enable_if_t<detail::is_guard<U>, int> = 0>
-    [[deprecated(CONCLAVE_TEMPORARY_GUARD)]] explicit operator bool() &&noexcept {
+    explicit operator bool() &&noexcept {
+        static_assert(!detail::is_guard<U>, CONCLAVE_TEMPORARY_GUARD);
         return has_value_;
     }
-    detail::Arrow<T> operator->() && { return {&value()}; }
+    template <class U = T, std::enable_if_t<detail::is_guard<U>, int> = 0>
+    bool has_value() &&noexcept {
+        static_assert(!detail::is_guard<U>, CONCLAVE_TEMPORARY_GUARD);
+        return has_value_;
+    }
+    T *operator->() && {
+        static_assert(detail::outlasts_its_result<T>());
+        return &value();
+    }
     /// @endcond
 
     /// True if the call has succeeded.

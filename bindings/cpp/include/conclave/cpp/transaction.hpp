@@ -125,8 +125,9 @@ inline Action put(std::string_view key, std::string_view text, const Lease &leas
 }
 
 /// @cond
-[[deprecated(CONCLAVE_TEMPORARY_GUARD)]] inline Action
-put(std::string_view key, std::string_view text, Lease &&lease) noexcept {
+template <class Guard, std::enable_if_t<std::is_same_v<Guard, Lease>, int> = 0> // a temporary
+Action put(std::string_view key, std::string_view text, Guard &&lease) noexcept {
+    static_assert(!detail::is_guard<Guard>, CONCLAVE_TEMPORARY_GUARD);
     return put(key, text, lease);
 }
 /// @endcond

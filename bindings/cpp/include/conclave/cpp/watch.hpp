@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "core.hpp"
+#include "guards.hpp"
 #include "values.hpp"
 
 namespace Conclave {
@@ -30,11 +31,16 @@ template <class Text> std::optional<BasicLeader<Text>> leader_of(BasicEvent<Text
     return BasicLeader<Text>{std::move(state.value), state.token, state.lease};
 }
 
-// The callback gets a Result of what `adapt` makes of each event.
+template <class Text> bool is_known(const BasicEvent<Text> &state) noexcept {
+    return state.what != static_cast<What>(CONCLAVE_LEADER_UNKNOWN);
+}
+
+// The callback gets a Result of what `adapt` makes of each event, and perhaps `known`.
 template <class Text, class Callback, class Adapt>
 Listener listener_for_events(Callback callback, Adapt adapt) {
     using Next = Result<decltype(adapt(BasicEvent<Text>()))>;
-    static_assert(std::is_invocable_v<Callback &, Next>,
+    static_assert(std::disjunction_v<std::is_invocable<Callback &, Next>,
+                                     std::is_invocable<Callback &, Next, bool>>,
                   "The callback must take a Result<Event>, or that of an observer a "
                   "Result<std::optional<Leader>>. If it is polled: EventView or LeaderView.");
     return Listener([tell = std::move(callback), adapt,
@@ -44,7 +50,12 @@ Listener listener_for_events(Callback callback, Adapt adapt) {
         BasicEvent<Text> event{};
         while (next.event && !has_memory_for([&] { event = convert<Text>(*next.event); }))
             wait_for_memory();
-        tell(next.event ? Next(adapt(std::move(event))) : Next(error_of(next)));
+        [[maybe_unused]] const bool known = next.event && is_known(event);
+        Next result = next.event ? Next(adapt(std::move(event))) : Next(error_of(next));
+        if constexpr (std::is_invocable_v<Callback &, Next>)
+            tell(std::move(result));
+        else
+            tell(std::move(result), known);
     });
 }
 
@@ -166,12 +177,12 @@ class Observer {
     /// Observes nothing.
     Observer() noexcept = default;
 
-    /// Waits for the next leader, which is empty while nobody leads. An error means that the
-    /// observer has ended.
+    /// Waits for the next leader, which is empty while nobody leads, or none is known(). An error
+    /// means that the observer has ended.
     Result<std::optional<Leader>> next() {
         auto state = watch_.next();
         if (!state) return state.error();
-        return detail::leader_of(std::move(*state));
+        return leader_of(std::move(*state));
     }
 
     /// The same, inside an optional that is empty if nothing changes in time.
@@ -179,9 +190,13 @@ class Observer {
         auto state = watch_.next(wait);
         if (!state) return state.error();
         std::optional<std::optional<Leader>> change;
-        if (*state) change.emplace(detail::leader_of(std::move(**state)));
+        if (*state) change.emplace(leader_of(std::move(**state)));
         return change;
     }
+
+    /// False if the last leader was empty because the cluster has been silent for the client's
+    /// timeout. The observer goes on, and reports the leader when the cluster answers.
+    bool known() const noexcept { return known_; }
 
     /// As Watch::close().
     void close() noexcept { watch_.close(); }
@@ -189,8 +204,13 @@ class Observer {
   private:
     friend detail::Access;
     explicit Observer(Watch watch) noexcept : watch_(std::move(watch)) {}
+    std::optional<Leader> leader_of(Event &&state) {
+        known_ = detail::is_known(state);
+        return detail::leader_of(std::move(state));
+    }
 
     Watch watch_;
+    detail::Relaxed<bool> known_ = true;
 };
 
 } // namespace Conclave

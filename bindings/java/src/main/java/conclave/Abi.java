@@ -91,6 +91,7 @@ final class Abi {
   static final int AGENT_PREFIX = 64;
   static final int AGENT_PRESENT = 128;
   static final int AGENT_REQUIRE_QUORUM = 256;
+  static final int AGENT_IF_REVISION = 512;
 
   // enum conclave_grant_kind
   static final int EXCLUSIVE = 0;
@@ -152,6 +153,7 @@ final class Abi {
   static final int DELETED = 8;
   static final int DECIDED = 9;
   static final int PUT_UNREAD = 32;
+  static final int LEADER_UNKNOWN = 33;
 
   // enum open_slot
   static final int OPEN_ENDPOINTS = 0;

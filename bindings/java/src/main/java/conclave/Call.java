@@ -127,7 +127,7 @@ final class Call extends Frame {
 
   Call addTo(Bytes key, long addend, WriteOptions options) {
     Arguments.require(
-        !options.comparesVersion(), "An add can't compare the version: use a transaction.");
+        !options.comparesKey(), "An add can't compare the key: use a transaction.");
     return write(Abi.AGENT_ADD, key, options).with(Abi.CALL_ADDEND, addend);
   }
 

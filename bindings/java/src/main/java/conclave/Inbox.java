@@ -19,7 +19,7 @@ import java.util.function.Function;
 final class Inbox<T> extends Item {
   private static final int REPORT_BYTES = 64 << 10; // see conclave_agent_read()
 
-  private record Unread<T>(T event, long bytes) {}
+  private record Unread<T>(T event, long bytes, boolean known) {}
 
   private final Function<Answer, T> decoder;
   private final ReentrantLock mutex = new ReentrantLock();
@@ -29,6 +29,7 @@ final class Inbox<T> extends Item {
   private Throwable ending;
   private CompletableFuture<T> promised;
   private boolean offered;
+  private boolean known = true;
 
   private Inbox(Session session, Function<Answer, T> decoder) {
     super(session);
@@ -49,7 +50,8 @@ final class Inbox<T> extends Item {
     if (answer.kind() == Abi.COMPLETION_END) {
       throw answer.exception();
     }
-    Unread<T> unread = new Unread<>(decoder.apply(answer), answer.get(Abi.ANSWER_BYTES));
+    boolean isKnown = answer.get(Abi.ANSWER_WHAT) != Abi.LEADER_UNKNOWN;
+    Unread<T> unread = new Unread<>(decoder.apply(answer), answer.get(Abi.ANSWER_BYTES), isKnown);
     change(() -> add(unread));
   }
 
@@ -126,6 +128,19 @@ final class Inbox<T> extends Item {
     return future;
   }
 
+  /** False if the last event that a reader has got was {@link What#LEADER_UNKNOWN}. */
+  boolean known() {
+    mutex.lock();
+    try {
+      if (promised != null && promised.isDone()) {
+        settlePromise();
+      }
+      return known;
+    } finally {
+      mutex.unlock();
+    }
+  }
+
   private void change(Runnable change) {
     mutex.lock();
     try {
@@ -169,6 +184,7 @@ final class Inbox<T> extends Item {
 
   private T removeFirst() {
     Unread<T> first = events.remove();
+    known = first.known();
     readBytes += first.bytes();
     if (readBytes >= REPORT_BYTES) {
       session.agent.read(number, readBytes);

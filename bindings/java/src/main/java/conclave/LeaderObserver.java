@@ -7,7 +7,8 @@ import java.util.concurrent.TimeoutException;
 
 /**
  * The leaders of an election: first the present one, and then each change of the leader or its
- * value. An empty result means that nobody leads, as between two leaders.
+ * value. An empty result means that nobody leads, as between two leaders, or that no leader is
+ * {@link #known}.
  *
  * <p>When an observer has ended, and its results are read, its methods fail with the reason. That
  * is a {@link ClosedException}, or an {@link UnavailableException} after {@link
@@ -45,6 +46,14 @@ public final class LeaderObserver implements AutoCloseable {
   /** As {@link Watch#nextAsync}. */
   public CompletableFuture<Optional<Leader>> nextAsync() {
     return inbox.promise();
+  }
+
+  /**
+   * False if the last result was empty because the cluster has been silent for the client's
+   * timeout. The observer goes on, and reports the leader when the cluster answers.
+   */
+  public boolean known() {
+    return inbox.known();
   }
 
   /** As {@link Watch#close}. */

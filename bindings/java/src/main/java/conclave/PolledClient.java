@@ -246,7 +246,7 @@ public final class PolledClient implements AutoCloseable {
 
   /**
    * Opens a watch whose events have the token, value and lease of the present leader, and of each
-   * later one. Token 0: nobody leads.
+   * later one. Token 0: nobody leads, or {@link What#LEADER_UNKNOWN}.
    */
   public long observe(CharSequence name, ObserveOptions options, long context) {
     return start(call().observe(name, options), context);

@@ -10,7 +10,7 @@ import java.util.Objects;
  *
  * <pre>{@code
  * Outcome outcome = client.transaction(new Transaction()
- *     .ifToken(lock).ifVersion("config", Relation.EQUAL, 3)
+ *     .ifToken(lock).ifRevision("config", Relation.EQUAL, entry.modified())
  *     .put("config", "new")
  *     .otherwise().get("config"));
  * }</pre>

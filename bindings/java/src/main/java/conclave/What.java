@@ -22,6 +22,8 @@ public enum What {
   DELETED(Abi.DELETED),
   /** The decision was made. */
   DECIDED(Abi.DECIDED),
+  /** Only for the observer of a polled client: the cluster has been silent for the timeout. */
+  LEADER_UNKNOWN(Abi.LEADER_UNKNOWN),
   /** Something that this release does not know. */
   UNKNOWN(0);
 

@@ -6,10 +6,11 @@ import java.time.Duration;
 public final class WriteOptions {
   static final WriteOptions DEFAULTS = new WriteOptions();
 
-  private static final long ANY_VERSION = -1;
+  private static final long ANY = -1;
 
   private long fence;
-  private long version = ANY_VERSION;
+  private long revision = ANY;
+  private long version = ANY;
   private long lease;
   private long ttlMs;
 
@@ -44,9 +45,17 @@ public final class WriteOptions {
   }
 
   /**
-   * Puts or deletes only if the key has this version. Otherwise the call fails with a {@link
-   * ConflictException}. With 0, a put writes only a new key.
+   * Compare and swap: puts or deletes only if the key's last change has this revision, such as
+   * {@link Entry#modified}. Otherwise the call fails with a {@link ConflictException}. With 0, a
+   * put writes only a new key.
    */
+  public WriteOptions ifRevision(long revision) {
+    Arguments.require(revision >= 0, "A revision must not be negative.");
+    this.revision = revision;
+    return this;
+  }
+
+  /** As {@link #ifRevision}, for the version, which comes again after a deletion or a restore. */
   public WriteOptions ifVersion(long version) {
     Arguments.require(version >= 0, "A version must not be negative.");
     this.version = version;
@@ -70,12 +79,12 @@ public final class WriteOptions {
     return this;
   }
 
-  boolean comparesVersion() {
-    return version != ANY_VERSION;
+  boolean comparesKey() {
+    return revision != ANY || version != ANY;
   }
 
   boolean hasCondition() {
-    return fence != 0 || comparesVersion();
+    return fence != 0 || comparesKey();
   }
 
   long keyLease() {
@@ -90,7 +99,10 @@ public final class WriteOptions {
     call.set(Abi.CALL_ITEM, fence);
     call.set(Abi.CALL_LEASE, lease);
     call.set(Abi.CALL_TTL_MS, ttlMs);
-    if (comparesVersion()) {
+    if (revision != ANY) {
+      call.flag(Abi.AGENT_IF_REVISION).set(Abi.CALL_REVISION, revision);
+    }
+    if (version != ANY) {
       call.flag(Abi.AGENT_IF_VERSION).set(Abi.CALL_VERSION, version);
     }
   }
