@@ -12,6 +12,8 @@
 #   memif    like mesh, but the cables are shared memory, without the kernel. A client can have such a port too,
 #            as number 0. Other clients have a veth to each node
 # With CLUSTER_SEALED=1 the cluster is secure, and clients are its administrator. CLUSTER_BFT=1 also gives it the Byzantine mode.
+# The nodes have bootstrap = on, so they found their cluster by themselves. With CLUSTER_BOOTSTRAP=off they need
+# `conclave cluster init`. CLUSTER_BEFORE_0_8=1 leaves out the keys that older releases refuse.
 # CLUSTER_IDLE, CLUSTER_SUBMIT and CLUSTER_BEACONS set [topology] idle, [wal] submit and [cluster] beacons.
 # With CLUSTER_DEFAULTS=1, threads, Raft and the log have their default settings.
 # With CLUSTER_HUGEPAGES=0, DPDK ports neither reserve nor use hugepages.
@@ -44,9 +46,18 @@ cluster_init() {
     if [ -n "${CLUSTER_SEALED:-}" ]; then
         "$BIN/client/conclave" cluster new --id 0xc0c1 --nodes "$nodes" --dir "$CLUSTER_DIR/keys" ${CLUSTER_BFT:+--protocol bft} > /dev/null
         export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/keys/admin/admin.pem
+        [ -n "${CLUSTER_BFT:-}" ] || cluster_make_secret
     fi
     if [ "$CLUSTER_PORT" = dpdk ]; then cluster_network; fi
     for i in $(seq "$CLUSTER_NODES"); do cluster_config "$i" "$nodes" > "$CLUSTER_DIR/node$i.ini"; done
+}
+
+# Gives the authority and the nodes in keys/ a secret, unless `cluster new` has made one.
+cluster_make_secret() {
+    local secret=$CLUSTER_DIR/keys/authority/cluster.secret node
+    [ ! -e "$secret" ] || return 0
+    "$BIN/client/conclave" credentials secret "$secret" > /dev/null
+    for node in "$CLUSTER_DIR"/keys/node-*; do cp -p "$secret" "$node"; done
 }
 
 cluster_namespace() {
@@ -206,6 +217,15 @@ INI
     [ -z "${CLUSTER_SUBMIT:-}" ] || echo "submit = $CLUSTER_SUBMIT"
 }
 
+cluster_bootstrap() { [ -n "${CLUSTER_BEFORE_0_8:-}" ] || echo "bootstrap = ${CLUSTER_BOOTSTRAP:-on}"; }
+
+# Release 0.8.0 refuses the key `open`, so a node on loopback does not get it.
+cluster_openness() { # NODE NODES
+    local own=", *$1@(127\.|localhost:|\[::1\])"
+    [ -z "${CLUSTER_SEALED:-}" ] || return 0
+    [[ $CLUSTER_PORT != dpdk && ,$2 =~ $own ]] || printf '\n[security]\nopen = on\n'
+}
+
 cluster_config() {
     local i=$1 nodes=$2
     cat << INI
@@ -213,6 +233,7 @@ cluster_config() {
 id = 0xc0c1
 nodes = $nodes
 groups = $CLUSTER_GROUPS
+$(cluster_bootstrap)
 ${CLUSTER_BEACONS:+beacons = $CLUSTER_BEACONS}
 
 [node]
@@ -220,12 +241,14 @@ id = $i
 data_dir = $CLUSTER_DIR/data$i
 durability = $CLUSTER_DURABILITY
 INI
+    cluster_openness "$i" "$nodes"
     [ -n "${CLUSTER_DEFAULTS:-}" ] || cluster_tuning "$i"
     [ -z "${CLUSTER_SEALED:-}" ] || printf '\n[security]\ncredentials = keys/node-%s/node.pem\nadministrators = admin\n' "$i"
     if [ -n "${CLUSTER_BFT:-}" ]; then
         printf 'pre_shared = off\n\n[consensus]\nprotocol = bft\nkey = keys/node-%s/voter.key\n' "$i"
     elif [ -n "${CLUSTER_SEALED:-}" ]; then
         echo "secret = keys/node-$i/cluster.secret"
+        [ -n "${CLUSTER_BEFORE_0_8:-}" ] || echo 'pre_shared = on'
     fi
     [ -z "${CLUSTER_LEASES:-}" ] || printf '\n[limits]\nleases = %s\n' "$CLUSTER_LEASES"
     if [ "$CLUSTER_PORT" = dpdk ]; then
@@ -254,12 +277,14 @@ start_in_net() {
 conclave() { in_net "$BIN/client/conclave" "$@"; }
 
 # cluster_secure BUILD [OPTION...]: after cluster_init without CLUSTER_SEALED. The nodes get the keys and configurations
-# that `cluster new` of this build creates, so they need not suit this source tree. Only sizes and the port are added.
+# that `cluster new` of this build creates, so they need not suit this source tree. Only sizes, the port and
+# `bootstrap` are added.
 cluster_secure() {
     local i
     "$1/client/conclave" cluster new --nodes "$(sed -n 's/^nodes = //p' "$CLUSTER_DIR/node1.ini")" \
         --groups "$CLUSTER_GROUPS" --dir "$CLUSTER_DIR/keys" "${@:2}" > /dev/null
     for i in $(seq "$CLUSTER_NODES"); do
+        sed -i "/^bootstrap/d; s/^\[cluster\]$/&\n$(cluster_bootstrap)/" "$CLUSTER_DIR/keys/node-$i/node.ini"
         sed -n '/^\[topology\]/,$p' "$CLUSTER_DIR/node$i.ini" >> "$CLUSTER_DIR/keys/node-$i/node.ini"
         rm "$CLUSTER_DIR/node$i.ini"
     done

@@ -2,11 +2,13 @@
 // snapshots and deduplication share blocks, and the first write to such a block needs a new one.
 #include "disk_internal.h"
 
+#include <limits.h>
 #include <linux/fiemap.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
 #include "logging.h"
@@ -88,12 +90,23 @@ static enum disk_weakness examine_log(int directory_fd) {
     return weakness;
 }
 
+// The kernel names such a device ramN or zramN.
+static bool is_on_ram_disk(int fd) {
+    char path[48], device[PATH_MAX] = "";
+    struct stat info;
+    if (fstat(fd, &info) != 0) return false;
+    snprintf(path, sizeof path, "/sys/dev/block/%u:%u", major(info.st_dev), minor(info.st_dev));
+    return readlink(path, device, sizeof device - 1) > 0 &&
+           (strstr(device, "/block/ram") != NULL || strstr(device, "/block/zram") != NULL);
+}
+
 struct disk_findings disk_examine(const char *directory) {
     static const struct {
         uint32_t type;
         struct disk_findings findings;
     } known[] = {{TMPFS_MAGIC, {DISK_IN_MEMORY, "tmpfs"}},
                  {RAMFS_MAGIC, {DISK_IN_MEMORY, "ramfs"}},
+                 {HUGETLBFS_MAGIC, {DISK_IN_MEMORY, "hugetlbfs"}},
                  {ZFS_MAGIC, {DISK_COPIES_ON_WRITE, "ZFS"}},
                  {BCACHE_MAGIC, {DISK_COPIES_ON_WRITE, "bcachefs"}},
                  {NILFS_SUPER_MAGIC, {DISK_COPIES_ON_WRITE, "NILFS"}},
@@ -106,6 +119,7 @@ struct disk_findings disk_examine(const char *directory) {
     findings.weakness = DISK_SOUND;
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (known[i].type == type) findings = known[i].findings;
+    if (is_on_ram_disk(fd)) findings = (struct disk_findings){DISK_IN_MEMORY, "a RAM disk"};
     if (findings.weakness == DISK_SOUND) findings.weakness = examine_log(fd);
     close(fd);
     return findings;

@@ -51,7 +51,7 @@ struct config_key {
     uint32_t multiple;      // the value must be a multiple of it; 0: any value
     const char *choices[5]; // stored as their index. A number may have some too, below its `min`
     enum { CONFIG_ANY_PORT, CONFIG_UDP_ONLY, CONFIG_DPDK_ONLY } port; // its [port] type
-    bool secure;                                                      // only with [security] secret
+    bool secure;                                                      // only for a secure node
     // A later line may replace it. For keys that `cluster new` writes, and that scripts for a
     // release which did not write them may append.
     bool replaceable;

@@ -60,7 +60,8 @@ const struct subcommand subcommand_cluster_new = {
     .options = cluster_options,
     .help =
         "It creates a directory for each node, one for the first administrator, and one for "
-        "the authority that issues further credentials. The files *.crt beside them are public.",
+        "the authority that issues further credentials. The files *.crt beside them are public. "
+        "When the nodes run, found the cluster with `cluster init`.",
     .example = "  $ conclave cluster new --nodes 1@10.0.0.1:7100,2@10.0.0.2:7100,3@10.0.0.3:7100\n",
     .exits = 1u << EXIT_SYSTEM,
     .program = &program_tools,

@@ -39,7 +39,7 @@ struct credentials_parameters { // of `cluster new`, `cluster extend` and `crede
     unsigned bft; // the place in "raft|bft"
     unsigned key; // AUTHORITY_KEYS: none was chosen
     bool split;
-    bool never_founds;
+    bool adds_secret;          // a node gets the secret beside its certificate
     const char *gateway_names; // for [security] gateways. NULL: none
     struct gateway_parameters gateways;
     struct new_voters voters;

@@ -96,6 +96,7 @@ static void fill_config(const struct dev *dev, uint32_t number, struct config *c
     struct node_options *o = &config->node;
     o->cluster = DEV_CLUSTER;
     o->id = (uint16_t)(number + 1);
+    o->never_founds = false;
     o->node_count = (uint16_t)dev->nodes;
     for (uint32_t i = 0; i < dev->nodes; i++)
         o->nodes[i] = (struct node_peer){

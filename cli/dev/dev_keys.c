@@ -40,7 +40,6 @@ bool dev_keys_make(const char *directory, uint64_t cluster, uint32_t nodes, char
 void dev_keys_configure(const char *directory, struct config *config) {
     struct node_security *security = &config->node.security;
     config->consensus.bft = true;
-    config->security.pre_shared = false;
     (void)path_of(directory, "key", config->node.id, config->consensus.key);
     (void)path_of(directory, "pem", config->node.id, config->security.credentials);
     security->administrators[security->administrator_count++] =

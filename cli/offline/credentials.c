@@ -21,6 +21,11 @@ static bool make_directory(struct credentials_parameters *wanted, const char *pa
     return files_make_directory(path, "--dir", wanted->error);
 }
 
+static bool has_secret(const struct credentials_parameters *wanted) {
+    return wanted->pre_shared || wanted->adds_secret;
+}
+
+// The file has both switches that release 0.8.0 turns on by default, in case a node returns to it.
 // The status port gets the number of the node's UDP port, so that nodes on one machine have
 // different ones.
 static char *config_text(const struct credentials_parameters *wanted, unsigned node,
@@ -28,14 +33,16 @@ static char *config_text(const struct credentials_parameters *wanted, unsigned n
     char *text;
     if (asprintf(&text,
                  "[cluster]\nid = %s\nnodes = %s\ngroups = %" PRIu64
-                 "\n%s\n[node]\nid = %u\ndata_dir = \"%s\"\n\n[status]\nlisten = 127.0.0.1:%u\n\n"
+                 "\nbootstrap = off\n\n[node]\nid = %u\ndata_dir = \"%s\"\n\n[status]\nlisten = "
+                 "127.0.0.1:%u\n\n"
                  "[limits]\nhistory = 64MiB\n\n[wal]\nsubmit = worker\n\n"
                  "%s[security]\n%s%sadministrators = " ADMINISTRATOR "\n%s",
-                 wanted->id, wanted->nodes, wanted->groups,
-                 wanted->never_founds ? "bootstrap = off\n" : "", node, data_dir, port,
+                 wanted->id, wanted->nodes, wanted->groups, node, data_dir, port,
                  wanted->bft ? BFT_SETTINGS : "",
-                 wanted->bft && !wanted->pre_shared ? "" : "secret = " SECRET_FILE "\n",
-                 wanted->pre_shared ? "" : "credentials = node.pem\npre_shared = off\n",
+                 has_secret(wanted) ? "secret = " SECRET_FILE "\n" : "",
+                 wanted->pre_shared    ? ""
+                 : wanted->adds_secret ? "credentials = node.pem\npre_shared = on\n"
+                                       : "credentials = node.pem\npre_shared = off\n",
                  wanted->gateway_names ? PATH("gateways = %s\n", wanted->gateway_names) : "") < 0)
         output_no_memory();
     return text;
@@ -81,10 +88,11 @@ static bool make_node(struct credentials_parameters *wanted, const struct config
     bool made =
         make_directory(wanted, directory) &&
         files_write_text(PATH("%s/node.ini", directory), text, wanted->error) &&
-        (wanted->bft ? authority_write_voter(&wanted->voters, id, PATH("%s/" VOTER_FILE, directory),
-                                             wanted->error)
-                     : authority_copy_secret(PATH("%s/authority/" SECRET_FILE, root),
-                                             PATH("%s/" SECRET_FILE, directory), wanted->error)) &&
+        (!wanted->bft || authority_write_voter(&wanted->voters, id,
+                                               PATH("%s/" VOTER_FILE, directory), wanted->error)) &&
+        (!has_secret(wanted) ||
+         authority_copy_secret(PATH("%s/authority/" SECRET_FILE, root),
+                               PATH("%s/" SECRET_FILE, directory), wanted->error)) &&
         (wanted->pre_shared ||
          authority_certify(PATH("%s/authority/" AUTHORITY_FILE, root), &certificate,
                            PATH("%s/node.pem", directory), wanted->error));
@@ -102,6 +110,14 @@ static bool make_client(struct credentials_parameters *wanted, const char *autho
     const struct authority_parameters credentials = {
         .name = name, .valid_s = wanted->valid_ms / 1000, .key = key_of(wanted, AUTHORITY_ED25519)};
     const char *certifier = PATH("%s/" AUTHORITY_FILE, authority);
+    if (wanted->pre_shared && files_exist(certifier) &&
+        !files_exist(PATH("%s/" SECRET_FILE, authority))) {
+        (void)snprintf(wanted->error, sizeof wanted->error,
+                       "%.100s has no " SECRET_FILE ", because the cluster uses only certificates. "
+                       "To add passwords, see docs/operating/gateway-users.md",
+                       authority);
+        return false;
+    }
     if (wanted->pre_shared && files_exist(certifier))
         output_error("warning",
                      "The nodes accept this key only with pre_shared = on in [security]. 'cluster "
@@ -126,13 +142,13 @@ static bool make_cluster(struct credentials_parameters *wanted, const struct con
     const char *authority = PATH("%s/authority", root),
                *pem = PATH("%s/" ADMINISTRATOR "/" ADMINISTRATOR ".pem", root);
     wanted->voters.list.cluster = config->node.cluster;
-    bool made =
-        make_directory(wanted, authority) &&
-        (wanted->bft ? make_voters(wanted, config, root)
-                     : authority_new_secret(PATH("%s/" SECRET_FILE, authority), wanted->error)) &&
-        (wanted->pre_shared ||
-         authority_new_with(PATH("%s/" AUTHORITY_FILE, authority), &wanted->voters.list,
-                            key_of(wanted, AUTHORITY_ED25519), wanted->error));
+    bool made = make_directory(wanted, authority) &&
+                (!wanted->bft || make_voters(wanted, config, root)) &&
+                (!wanted->pre_shared ||
+                 authority_new_secret(PATH("%s/" SECRET_FILE, authority), wanted->error)) &&
+                (wanted->pre_shared ||
+                 authority_new_with(PATH("%s/" AUTHORITY_FILE, authority), &wanted->voters.list,
+                                    key_of(wanted, AUTHORITY_ED25519), wanted->error));
     for (uint32_t i = 0; made && i < config->node.node_count; i++)
         made = make_node(wanted, config, root, config->node.nodes[i].id);
     return made && make_directory(wanted, PATH("%s/" ADMINISTRATOR, root)) &&
@@ -162,8 +178,8 @@ static void print_cluster(const struct credentials_parameters *wanted, const str
     for (uint32_t i = 0; i < config->node.node_count; i++)
         (void)printf("     conclaved --config %s/node-%u/node.ini\n", directory,
                      config->node.nodes[i].id);
-    (void)printf("2. Use the cluster as its administrator:\n     . %s/" ADMINISTRATOR
-                 "/env && conclave status -w table\n",
+    (void)printf("2. Found the cluster once, as its administrator:\n     . %s/" ADMINISTRATOR
+                 "/env && conclave cluster init\n",
                  directory);
     if (wanted->gateways.count) gateway_files_print(&wanted->gateways, directory, 3);
     (void)printf("\nKeep %s/authority safe: whoever has it can make credentials.\n", directory);
@@ -309,7 +325,9 @@ static int extend_cluster(struct cli *cli, struct credentials_parameters *wanted
                       : running_cluster_ask(cli, wanted->directory, model, id, &cluster);
     char *nodes = nodes_with(wanted->nodes ?: cluster.nodes, model, node);
     wanted->nodes = nodes;
-    wanted->never_founds |= cluster.needs_no_bootstrap;
+    wanted->adds_secret =
+        model->security.pre_shared || (strstr(cluster.settings, "[security] pre_shared: on") &&
+                                       files_exist(PATH("%s/authority/" SECRET_FILE, root)));
     int ends = make_further_node(wanted, model, &cluster, root, id, node);
     if (ends == EXIT_DONE && asked != CONCLAVE_OK)
         output_error("warning",
@@ -344,7 +362,6 @@ int cluster_extend_main(struct cli *cli, struct args *args) {
     (void)snprintf(id, sizeof id, "0x%" PRIx64, model.node.cluster);
     wanted.id = id;
     wanted.groups = model.groups;
-    wanted.never_founds = model.node.never_founds;
     wanted.pre_shared = model.security.credentials[0] == 0;
     wanted.gateway_names = model.security.gateways[0] ? model.security.gateways : NULL;
     if (!wanted.data_dir && !is_local(&model)) wanted.data_dir = model.data_dir;

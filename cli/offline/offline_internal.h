@@ -52,7 +52,6 @@ struct running_cluster {
     char *nodes; // as in [cluster] nodes, with room for one more. The caller frees it
     uint16_t leader;
     uint16_t retired; // not 0: the node `without` is no member, and a new node needs a higher id
-    bool needs_no_bootstrap;               // the cluster's state outlasts a restart
     char settings[CONCLAVE_VALUE_MAX + 1]; // the leader's config_shared_settings(). "": not known
 };
 
@@ -62,15 +61,5 @@ struct running_cluster {
 enum conclave_status running_cluster_ask(struct cli *cli, const char *directory,
                                          const struct config *model, unsigned without,
                                          struct running_cluster *cluster);
-
-// ---------------------------------------------------------------- undone.c
-// A restore or a recovery goes back to an older state, and so undoes later revocations. These
-// functions tell the operator.
-
-// Warns on standard error. The state is from `when_s`; 0: that is not known.
-void undone_warn(const struct recovery_group *groups, uint32_t count, int64_t when_s);
-// Replaces undone_warn() if all credentials were revoked at this time. Blocks until the cluster
-// would accept new ones.
-void undone_tell_all_revoked(uint64_t revoked_s);
 
 #endif

@@ -61,11 +61,6 @@ static void read_settings(void *context, const struct conclave_result *result) {
                    (const char *)result->value);
 }
 
-static void read_status(void *context, const struct conclave_result *result) {
-    struct running_cluster *cluster = context;
-    cluster->needs_no_bootstrap = !result->node->memory;
-}
-
 static uint16_t find_retired(const struct conclave_members *members, unsigned id) {
     for (uint32_t i = 0; i < members->count; i++)
         if (members->list[i].id == id) return 0;
@@ -74,7 +69,7 @@ static uint16_t find_retired(const struct conclave_members *members, unsigned id
 
 static void ask_leader(struct cli *cli, const struct config *model,
                        const struct conclave_members *members, struct running_cluster *cluster) {
-    struct answer answer = {read_settings, cluster}, status = {read_status, cluster};
+    struct answer answer = {read_settings, cluster};
     for (const struct conclave_member *member = members->list;
          member < members->list + members->count; member++) {
         if (member->state != CONCLAVE_MEMBER_LEADS || member->address[0] == 0 ||
@@ -83,8 +78,6 @@ static void ask_leader(struct cli *cli, const struct config *model,
         cluster->leader = member->id;
         (void)answer_wait(cli, &answer,
                           conclave_node_settings_start(cli->handle, 0, answer_told, &answer));
-        (void)answer_wait(cli, &status,
-                          conclave_node_status_start(cli->handle, 0, answer_told, &status));
     }
 }
 

@@ -80,7 +80,8 @@ static enum group_state examine_group(struct founding *founding, struct fanout *
     bool serves = false;
     EACH_NODE(fanout, one) {
         if (shows_data(one) && (!witness || one->health.birth != 0)) witness = one;
-        serves |= node_answered(one) && one->node.leader == one->node.node && one->health.level != 0;
+        serves |=
+            node_answered(one) && one->node.leader == one->node.node && one->health.level != 0;
     }
     if (!witness) return examine_empty(founding, fanout);
     if (founding->has_ordered)
@@ -117,10 +118,8 @@ static void read_answers(struct founding *founding, struct fanout *fanout) {
             (void)block(founding, "Node %u runs release %s: upgrade it.", one->node.node,
                         one->release.version);
         else if (one->status != CONCLAVE_OK && one->status != CONCLAVE_MISMATCH)
-            (void)block(founding,
-                        "Node %u takes no order. It needs an identity from [security] "
-                        "administrators.",
-                        one->node.node);
+            (void)block(founding, "Node %u has not confirmed the order (%s).", one->node.node,
+                        conclave_status_name(one->status));
     }
 }
 
@@ -131,12 +130,18 @@ static enum exit_status advance(struct founding *founding, struct fanouts *fanou
     for (uint32_t g = 0; g < fanouts->count; g++)
         counts[states[g] = examine_group(founding, &fanouts->list[g])]++;
     if (!founding->has_ordered && counts[GROUP_HAS_DATA] + counts[GROUP_SERVES] == fanouts->count)
-        return EXIT_REFUSED;
+        return fail_with(EXIT_REFUSED, "refused",
+                         "%s Nothing was changed. If it does not serve, see conclave status.",
+                         founding->obstacle);
     if (counts[GROUP_SERVES] == fanouts->count) return EXIT_DONE;
     if (counts[GROUP_BLOCKED] != 0) return EXIT_WAITED;
     for (uint32_t g = 0; g < fanouts->count; g++)
         if (states[g] == GROUP_EMPTY) order_group(&fanouts->list[g]);
     fanout_wait(fanouts);
+    if (fanout_find_refusal(fanouts))
+        return fail_with(EXIT_REFUSED, "denied",
+                         "Only an identity from [security] administrators can found a cluster. "
+                         "Use the credentials that cluster/admin/env names.");
     for (uint32_t g = 0; g < fanouts->count; g++)
         if (states[g] == GROUP_EMPTY) read_answers(founding, &fanouts->list[g]);
     return EXIT_WAITED;
@@ -150,9 +155,8 @@ static enum exit_status try_once(struct cli *cli, struct founding *founding) {
     const struct fanout_node *refusal = status == EXIT_DONE ? fanout_find_refusal(&fanouts) : NULL;
     if (refusal)
         status = cli_failed_with(cli, refusal->handle, refusal->endpoint, refusal->status);
-    else if (status == EXIT_DONE && (status = advance(founding, &fanouts)) == EXIT_REFUSED)
-        output_error("refused", "%s Nothing was changed. If it does not serve, see conclave status.",
-                     founding->obstacle);
+    else if (status == EXIT_DONE)
+        status = advance(founding, &fanouts);
     fanout_close(&fanouts);
     return status;
 }

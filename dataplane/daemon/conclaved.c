@@ -22,6 +22,7 @@
 #include "placement.h"
 #include "port/dpdk_eal.h"
 #include "standard_files.h"
+#include "start_check.h"
 
 // Exit statuses. They are also in --help and docs/reference/statuses.md.
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_FAILED = 3, EXIT_CARD = 4 };
@@ -39,9 +40,9 @@ static const char help[] =
     "  conclaved --config FILE          run the node\n"
     "  conclaved --config FILE --check  check FILE, print all settings, and exit\n"
     "  conclaved --config FILE --first-start\n"
-    "                                   start a new cluster without the nodes that cannot\n"
-    "                                   run yet. Start all other nodes this way, and only\n"
-    "                                   if no node of the cluster has ever had data\n"
+    "                                   do not wait for nodes that cannot run yet. Start all\n"
+    "                                   other nodes this way, and only if the missing ones\n"
+    "                                   have never had data\n"
     "  conclaved --version | --help\n"
     "\n"
     "Configuration of node 1 of three (on the other nodes, change only [node] id):\n"
@@ -53,6 +54,12 @@ static const char help[] =
     "  [node]\n"
     "  id = 1\n"
     "  data_dir = /var/lib/conclave/data  ; its parent must exist\n"
+    "\n"
+    "  [security]\n"
+    "  open = on                          ; whoever reaches the port may do everything\n"
+    "\n"
+    "For files with keys for a secure cluster: conclave cluster new\n"
+    "When all nodes of a new cluster run, found it once: conclave cluster init\n"
     "\n"
     "All other settings have defaults. By default a node uses a kernel UDP socket and\n"
     "one thread. To bypass the kernel with DPDK, and to give each stage its own CPU\n"
@@ -68,7 +75,6 @@ static const char help[] =
     "  wal = 4                            ; stages with the same number share a core\n"
     "\n"
     "For metrics and a web page, add [status] with listen = 127.0.0.1:7100 (TCP).\n"
-    "This node is open. For files with keys for a secure cluster: conclave cluster new\n"
     "All settings: docs/reference/settings.md. To try a cluster in one process: conclave dev\n"
     "\n"
     "Signals   TERM, INT  stop cleanly          USR1  write all counters to the log\n"
@@ -339,7 +345,7 @@ static int run_node(struct config *config, struct addresses *addresses) {
     signal(SIGXFSZ, SIG_IGN);
     bool apart = cpus_leave_to_stages(config); // also before any thread is created
 
-    char error[256];
+    char error[256], why[START_CHECK_BYTES];
     log_begin();
     static struct log_source dpdk = {dpdk_eal_log_level};
     dpdk_eal_log_to(log_open_stream(&dpdk));
@@ -351,6 +357,7 @@ static int run_node(struct config *config, struct addresses *addresses) {
     if (config_is_secure(config) && !begin_hardening(config, error)) return cannot_start(error);
     int code = await_address(addresses, config, &signals);
     if (code >= 0) return code;
+    if (!start_check_durability(config, why)) return cannot_start(why);
     if (!await_predecessor(config->data_dir, &signals)) return EXIT_OK;
     // Until the process ends. A node does not depend on it, so a failure does not matter.
     if (config->port.type == CONFIG_DPDK) (void)in_use_reserve_port(config_bound_endpoint(config));
@@ -372,6 +379,24 @@ static int run_node(struct config *config, struct addresses *addresses) {
 static int usage(const char *sentence) {
     fprintf(stderr, "conclaved: %s; see conclaved --help\n", sentence);
     return EXIT_USAGE;
+}
+
+static int refuse_config(const struct config *config, const char *why) {
+    fprintf(stderr, "%s: %s\n", config->path, why);
+    return EXIT_USAGE;
+}
+
+static int check_config(const struct config *config) {
+    char error[256], why[START_CHECK_BYTES];
+    if (config_is_secure(config) &&
+        !(begin_hardening(config, error) && host_security_check(config, error))) {
+        fprintf(stderr, "%s: [security]: %s\n", config->path, error);
+        return EXIT_USAGE;
+    }
+    if (!start_check_durability(config, why)) return refuse_config(config, why);
+    warn_of_identity_lists(&config->node.security);
+    config_print(config, stdout);
+    return EXIT_OK;
 }
 
 int main(int argc, char **argv) {
@@ -424,21 +449,14 @@ int main(int argc, char **argv) {
     config.checks_releases = true;
     config.node.all_new = first_start;
     if (!config.has_small_numbers) config.node.date_ns = read_date_ns;
-    if (config.tokens_above != 0)
-        config.node.first_number = config.tokens_above + NUMBER_ABOVE_MARGIN;
-    if (!check) {
-        struct addresses addresses = {0};
-        int code = run_node(&config, &addresses);
-        addresses_end(&addresses);
-        return code;
-    }
-    char error[256];
-    if (config_is_secure(&config) &&
-        !(begin_hardening(&config, error) && host_security_check(&config, error))) {
-        fprintf(stderr, "%s: [security]: %s\n", path, error);
-        return EXIT_USAGE;
-    }
-    warn_of_identity_lists(&config.node.security);
-    config_print(&config, stdout);
-    return EXIT_OK;
+    uint64_t clock = config.has_small_numbers ? 0 : number_clock(read_date_ns());
+    if (config.tokens_above > clock) // otherwise the date counts, when the cluster begins
+        config.node.first_number = number_above(config.tokens_above, clock);
+    char why[START_CHECK_BYTES];
+    if (!start_check_security(&config, why)) return refuse_config(&config, why);
+    if (check) return check_config(&config);
+    struct addresses addresses = {0};
+    int code = run_node(&config, &addresses);
+    addresses_end(&addresses);
+    return code;
 }

@@ -65,6 +65,18 @@ void config_derive(struct config *config) {
         if (o->nodes[i].id == o->id) config->endpoint = o->nodes[i].endpoint;
 }
 
+bool config_is_local(const struct config *config) {
+    if (config->port.type == CONFIG_DPDK) return false;
+    if (config->listen != 0 && !endpoint_is_loopback(config->listen)) return false;
+    for (uint32_t i = 0; i < config->node.node_count; i++) {
+        const struct host_port *host = &config->hosts[i];
+        if (config->node.nodes[i].id != config->node.id) continue;
+        return strcmp(host->host, "localhost") == 0 ||
+               endpoint_is_loopback(host_port_literal(host));
+    }
+    return false;
+}
+
 static void select_cpu(struct config_cpus *cpus, uint32_t group) {
     if (cpus->count > 1) cpus->cpu[0] = cpus->cpu[group];
     if (cpus->count > 1) cpus->count = 1;
@@ -127,6 +139,9 @@ bool config_parse(struct config *config, const char *name, const char *text, siz
     config_defaults(config);
     memset(errors, 0, sizeof *errors);
     bool readable = config_read_lines(&reader);
+    if (config_key_line(config, "security", "pre_shared") == 0) // nothing else could identify it
+        config->security.pre_shared =
+            config->security.secret[0] != 0 && config->security.credentials[0] == 0;
     config_derive(config);
     if (readable) config_check(&reader);
     return errors->count == 0;

@@ -123,9 +123,11 @@ static inline uint64_t config_bound_endpoint(const struct config *config) {
 }
 
 static inline bool config_is_secure(const struct config *config) {
-    return config->security.secret[0] != 0 ||
-           (config->security.credentials[0] != 0 && !config->security.pre_shared);
+    return config->security.secret[0] != 0 || config->security.credentials[0] != 0;
 }
+// Can only this machine reach the node? Of all names only localhost counts, because the addresses of
+// others can change.
+bool config_is_local(const struct config *config);
 
 const struct config_key *config_keys(uint32_t *count);
 

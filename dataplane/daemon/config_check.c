@@ -56,23 +56,47 @@ static void refuse_names(struct config_reader *reader, const char *key) {
                  NODE_ADMINISTRATORS_MAX, WIRE_IDENTITY_MAX);
 }
 
-// A [security] section must never leave a node open by mistake.
+// Whoever has the secret can make an administrator. Release 0.8.0 accepted it beside a certificate
+// unless the file said off, so a file with both must choose: either guess would harm somebody.
+static void check_pre_shared(struct config_reader *reader) {
+    const struct config *config = reader->config;
+    uint32_t line = config_key_line(config, "security", "pre_shared"),
+             secret = config_key_line(config, "security", "secret"),
+             credentials = config_key_line(config, "security", "credentials");
+    if (!was_accepted(reader, "security", "pre_shared")) return;
+    if (line == 0 && secret != 0 && credentials != 0)
+        config_error(
+            reader, secret, "security", "secret",
+            "beside a certificate, it needs pre_shared = on or off. Set on if any client "
+            "has a password or a pre-shared key, or any node has no certificate. Otherwise "
+            "set off, because whoever has the secret can make an administrator");
+    else if (line != 0 && config->security.pre_shared && secret == 0)
+        config_error(reader, line, "security", "pre_shared",
+                     "on needs the cluster's secret; add secret = FILE, see "
+                     "docs/operating/gateway-users.md");
+    else if (line != 0 && !config->security.pre_shared && credentials == 0)
+        config_error(
+            reader, line, "security", "pre_shared",
+            "off needs a certificate; add credentials = FILE, see docs/operating/security.md");
+}
+
+// A [security] section must never leave a node open by mistake. Nor may open = on stay in the file of
+// a secure node, where it would hide the loss of the other keys.
 static void check_security(struct config_reader *reader) {
     struct config *config = reader->config;
     const struct config_key *keys = reader->table.keys;
-    uint32_t off_line =
-        config->security.pre_shared ? 0 : config_key_line(config, "security", "pre_shared");
-    if (off_line != 0 && config_key_line(config, "security", "credentials") == 0)
-        config_error(
-            reader, off_line, "security", "pre_shared",
-            "off needs a certificate; add credentials = FILE, see docs/operating/security.md");
-    bool is_open = off_line == 0 && config_key_line(config, "security", "secret") == 0;
+    bool has_keys = config_key_line(config, "security", "secret") != 0 ||
+                    config_key_line(config, "security", "credentials") != 0;
+    check_pre_shared(reader);
+    if (has_keys && config->security.is_open)
+        config_error(reader, config_key_line(config, "security", "open"), "security", "open",
+                     "on contradicts credentials and secret; remove it to make the node secure");
+    bool is_open = !has_keys && config_key_line(config, "security", "pre_shared") == 0;
     for (uint32_t i = 0; is_open && i < reader->table.count; i++)
         if (config->line[i] != 0 && keys[i].secure)
-            config_error(
-                reader, config->line[i], keys[i].section, keys[i].name,
-                "has no effect without a secret; add secret = FILE or pre_shared = off, see "
-                "docs/operating/security.md");
+            config_error(reader, config->line[i], keys[i].section, keys[i].name,
+                         "has no effect on an open node; add credentials = FILE, see "
+                         "docs/operating/security.md");
     struct node_security *node = &config->node.security;
     if (!split_names(config->security.administrators, node->administrators,
                      &node->administrator_count))
@@ -251,8 +275,9 @@ static void check_consensus(struct config_reader *reader) {
     } rules[] = {
         {c->node.node_count < BFT_NODES_MIN, "needs at least 4 nodes in [cluster] nodes"},
         {c->groups > 1, "has only one group; remove [cluster] groups"},
-        {c->security.pre_shared, "needs certificates, because every node knows a pre-shared key; "
-                                 "set [security] credentials = FILE and pre_shared = off"},
+        {c->security.pre_shared || !config_is_secure(c),
+         "needs certificates, because every node knows a pre-shared key; set [security] "
+         "credentials = FILE and pre_shared = off"},
         {c->security.accept != CONFIG_SEALED,
          "serves only sealed frames; remove [security] accept"},
         {c->consensus.key[0] == 0,

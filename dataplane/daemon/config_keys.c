@@ -70,10 +70,10 @@
 #define CPUS(name, member)                                                                         \
     { "topology", name, CONFIG_KIND_CPUS, false, FIELD(topology.member), .max = CONFIG_CPU_MAX }
 
-#define SECURITY(name, member, needs_secret)                                                       \
+#define SECURITY(name, member, needs_keys)                                                         \
     {                                                                                              \
         "security", name, CONFIG_KIND_TEXT, false, FIELD(security.member),                         \
-            .min = 1, .max = CONFIG_PATH_BYTES - 1, .secure = (needs_secret)                       \
+            .min = 1, .max = CONFIG_PATH_BYTES - 1, .secure = (needs_keys)                         \
     }
 
 static const struct config_key keys[] = {
@@ -87,7 +87,7 @@ static const struct config_key keys[] = {
      .min = 0, .max = NUMBER_CLOCK_MAX, .replaceable = true},
     {"cluster", "small_numbers", CONFIG_KIND_CHOICE, false, FIELD(has_small_numbers),
      .fallback = "off", .choices = {"off", "on"}},
-    {"cluster", "bootstrap", CONFIG_KIND_CHOICE, false, FIELD(node.never_founds), .fallback = "on",
+    {"cluster", "bootstrap", CONFIG_KIND_CHOICE, false, FIELD(node.never_founds), .fallback = "off",
      .choices = {"on", "off"}},
 
     {"node", "id", CONFIG_KIND_NUMBER, true, FIELD(node.id), .min = 1, .max = UINT16_MAX},
@@ -102,11 +102,11 @@ static const struct config_key keys[] = {
     {"security", "open", CONFIG_KIND_CHOICE, false, FIELD(security.is_open), .fallback = "off",
      .choices = {"off", "on"}},
     SECURITY("secret", secret, false),
-    SECURITY("credentials", credentials, true),
+    SECURITY("credentials", credentials, false),
     SECURITY("administrators", administrators, true),
     SECURITY("gateways", gateways, true),
     {"security", "pre_shared", CONFIG_KIND_CHOICE, false, FIELD(security.pre_shared),
-     .fallback = "on", .choices = {"off", "on"}, .secure = true},
+     .fallback = "off", .choices = {"off", "on"}, .secure = true},
     {"security", "uri_prefix", CONFIG_KIND_TEXT, false, FIELD(security.uri_prefix), .min = 1,
      .max = WIRE_IDENTITY_MAX, .secure = true},
     {"security", "accept", CONFIG_KIND_CHOICE, false, FIELD(security.accept), .fallback = "sealed",
@@ -214,5 +214,6 @@ bool config_key_applies(const struct config *config, const struct config_key *ke
     if (key->port == CONFIG_UDP_ONLY) return config->port.type == CONFIG_UDP;
     if (key->port == CONFIG_DPDK_ONLY) return config->port.type == CONFIG_DPDK;
     if (strcmp(key->section, "consensus") == 0) return config->consensus.bft;
+    if (strcmp(key->name, "open") == 0) return !config_is_secure(config);
     return !key->secure || config_is_secure(config);
 }

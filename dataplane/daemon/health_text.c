@@ -38,7 +38,8 @@ static void state_is_lost(const char *how_many, char text[HEALTH_TEXT_BYTES]) {
     snprintf(text, HEALTH_TEXT_BYTES,
              "%s nodes have restarted, and with durability = memory this means that the state is "
              "lost. Before you restart any other node, save what is left with 'conclave snapshot "
-             "save --without-leader'. Then start all nodes with empty data directories",
+             "save --without-leader'. Then start all nodes with empty data directories, and run "
+             "'conclave cluster init'",
              how_many);
 }
 
@@ -92,13 +93,15 @@ static void explain_membership(uint16_t id, uint16_t wait, const char *on,
 }
 
 static void explain_first_start(const struct node_options *options, uint16_t wait, const char *on,
-                                char text[HEALTH_TEXT_BYTES]) {
+                                bool silent, char text[HEALTH_TEXT_BYTES]) {
     if (wait == WIRE_WAIT_BOOTSTRAP)
-        snprintf(text, HEALTH_TEXT_BYTES,
-                 "its data directory is empty, and [cluster] bootstrap = off forbids a new "
-                 "cluster. Check [node] data_dir, and start the nodes that have data. If none has, "
-                 "%sset bootstrap = on to begin without data",
-                 options->memory ? "" : "restore a backup, or ");
+        snprintf(
+            text, HEALTH_TEXT_BYTES,
+            "its data directory is empty. If this is a new cluster, run 'conclave cluster "
+            "init' once, when all its nodes run. Otherwise check [node] data_dir and [cluster] "
+            "nodes, and start the nodes that have data. %s%s",
+            silent ? advise_on_keys(options) : "",
+            options->memory ? "If none has, the state is lost" : "If none has, restore a backup");
     else
         snprintf(text, HEALTH_TEXT_BYTES,
                  "its data directory is new, and a new cluster starts only when all its nodes run. "
@@ -124,7 +127,7 @@ void health_text_wait(const struct node_options *options, const struct wire_heal
     switch (health->wait) {
     case WIRE_WAIT_FIRST_START:
     case WIRE_WAIT_BOOTSTRAP:
-        explain_first_start(options, health->wait, on, text);
+        explain_first_start(options, health->wait, on, health->on[0] != 0, text);
         break;
     case WIRE_WAIT_COPY:
         snprintf(text, HEALTH_TEXT_BYTES,

@@ -12,6 +12,7 @@
 #include "host_internal.h"
 #include "members.h"
 #include "placement.h"
+#include "secure_mark.h"
 
 // How much of the log in memory may hold entries that a snapshot already covers. At full load, half
 // of it lasts a third of a second. A follower that did not run for that long needs no snapshot.
@@ -127,11 +128,23 @@ static bool open_node(struct host *host, char error[256]) {
     return host->node != NULL;
 }
 
+// With accept = both, the node serves everybody, and may be on its way to an open cluster. A full disk
+// must not keep a node from starting if its directory shows its past anyway.
+static bool remember_security(const struct config *config, char error[256]) {
+    const char *directory = config->data_dir;
+    int failure = config->security.accept == CONFIG_BOTH ? secure_mark_remove(directory)
+                                                         : secure_mark_set(directory);
+    if (failure == 0 || secure_mark_read(directory) != SECURE_MARK_NONE) return true;
+    snprintf(error, 256, "cannot write %.150s/" SECURE_MARK_FILE ": %s: check the disk", directory,
+             strerror(failure));
+    return false;
+}
+
 // The disk comes before the port, because its lock shows whether this node is already running. The node comes
 // last, because on its first start it writes the whole log, and the port may be in use.
 static bool open_disk_port_and_node(struct host *host, host_dpdk_fn dpdk, const struct host *first,
                                     char error[256]) {
-    bool secure = config_is_secure(&host->config);
+    bool secure = config_is_secure(&host->config), has_directory = host->disk == NULL;
     if (secure && (host->security = host_security_open(&host->config, host->name, error)) == NULL)
         return false;
     placement_prefer(host->numa_nodes[STAGE_WAL]);
@@ -144,6 +157,8 @@ static bool open_disk_port_and_node(struct host *host, host_dpdk_fn dpdk, const 
     if (host->port == NULL || !host_check_releases(host, error)) return false;
     placement_prefer(host->numa_nodes[STAGE_CONSENSUS]);
     if (!open_node(host, error)) return false;
+    if (secure && has_directory && first == NULL && !remember_security(&host->config, error))
+        return false;
     host->has_moved_tables = false;
     host_place_memory(host);
     if (first == NULL) host_open_beacon(host);

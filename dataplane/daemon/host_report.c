@@ -47,7 +47,8 @@ static void log_durability(const struct host *host) {
                  "this node has lost its log and waits for a leader that has\n"
                  "it. If most nodes were stopped at the same time, no node\n"
                  "can lead, and the state is lost. To start a new cluster,\n"
-                 "start all nodes with empty data directories.");
+                 "start all nodes with empty data directories, and run\n"
+                 "'conclave cluster init'.");
 }
 
 static void log_numa_nodes(const struct host *host) {
@@ -470,7 +471,8 @@ static enum log_level report_lock_delay(struct host *host, char text[HOST_REPORT
     if (!news) return LEVEL_NONE;
     return host_say(
         host, text, LEVEL_WARNING,
-        "the cluster was restored with --lock-delay, and grants no lock for another %u s",
+        "the cluster was restored with --lock-delay, and grants no lock for another %u s. "
+        "'conclave cluster open-locks' ends that early",
         (closed_ms + 999) / 1000);
 }
 
@@ -574,9 +576,9 @@ enum log_level host_report_audit(struct host *host, char text[HOST_REPORT_BYTES]
     if (!node_next_audit(host->node, &record)) return LEVEL_NONE;
     size_t used = (size_t)sprintf(text, "%s: ", host->name);
     audit_text(&record, text + used, HOST_REPORT_BYTES - used);
-    bool routine = record.request.op == WIRE_OP_ACCESS_CHANGE ||
-                   record.request.op == WIRE_OP_MEMBER_CHANGE ||
-                   record.request.op == WIRE_OP_CONFIRM_UPGRADE;
+    bool routine =
+        record.request.op == WIRE_OP_ACCESS_CHANGE || record.request.op == WIRE_OP_MEMBER_CHANGE ||
+        record.request.op == WIRE_OP_CONFIRM_UPGRADE || record.request.op == WIRE_OP_INIT;
     return routine && record.denial == 0 ? LEVEL_INFO : LEVEL_WARNING;
 }
 

@@ -8,6 +8,7 @@
 #include "host_internal.h"
 #include "key_text.h"
 #include "members.h"
+#include "start_check.h"
 
 // ---------------------------------------------------------------- looking
 
@@ -32,7 +33,7 @@ static const char *find_fixed_setting(const struct config *running, const struct
 // The file can be a pipe, or readable only by whoever has started the node.
 static void read_config_again(struct risks *risks) {
     const char *path = risks->started->path, *fixed;
-    char *fault = risks->config_fault;
+    char *fault = risks->config_fault, why[START_CHECK_BYTES];
     struct config_errors errors;
     struct stat file = {0};
     struct config config;
@@ -50,6 +51,8 @@ static void read_config_again(struct risks *risks) {
     else if ((fixed = find_fixed_setting(risks->started, &config)) != NULL)
         (void)snprintf(fault, RISK_DETAIL_BYTES, "%s: %s cannot change on a node with data", path,
                        fixed);
+    else if (!start_check_security(&config, why))
+        (void)snprintf(fault, RISK_DETAIL_BYTES, "%.*s", RISK_DETAIL_BYTES - 1, why);
     else
         risks->config = config;
 }
@@ -86,10 +89,8 @@ static bool has_risk(const struct risks *risks, const struct groups *groups, enu
     case WIRE_RISK_BAD_CONFIG:
         (void)snprintf(detail, RISK_DETAIL_BYTES, "%s", risks->config_fault);
         return risks->config_fault[0] != 0;
-    case WIRE_RISK_DATA_IN_MEMORY:
-        (void)snprintf(detail, RISK_DETAIL_BYTES, "%s is on %s", host->config.data_dir,
-                       risks->disk.file_system);
-        return weakness == DISK_IN_MEMORY;
+    case WIRE_RISK_DATA_IN_MEMORY: // only release 0.8.0 starts with it
+        return false;
     case WIRE_RISK_COPY_ON_WRITE:
         (void)snprintf(detail, RISK_DETAIL_BYTES, "%s: %s %s", host->config.data_dir,
                        risks->disk.file_system,
@@ -98,7 +99,6 @@ static bool has_risk(const struct risks *risks, const struct groups *groups, enu
                            : "uses copy-on-write for the log");
         return weakness == DISK_SHARES_BLOCKS || weakness == DISK_COPIES_ON_WRITE;
     case WIRE_RISK_OPEN:
-        return false;
     case WIRE_RISK_FILE_LIMIT:
         return (risks->found & risk) != 0;
     }
@@ -160,6 +160,8 @@ void risks_begin(struct risks *risks, const struct config *config) {
     char detail[RISK_DETAIL_BYTES];
     struct rlimit limit;
     *risks = (struct risks){.started = config, .config = *config};
+    if (!config_is_secure(config) && !config_is_local(config))
+        risks->found = WIRE_RISK_OPEN; // the first lines of the log say so anyway
     if (getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return;
     (void)snprintf(detail, sizeof detail, "%" PRIu64 " bytes", (uint64_t)limit.rlim_cur);
     toggle_and_log(risks, WIRE_RISK_FILE_LIMIT, detail);

@@ -103,9 +103,9 @@ static const char *const reasons[] = {
     [WIRE_WAIT_ADDRESS] =
         "It is expected at another address by %s: see conclave member move --help.",
     [WIRE_WAIT_BOOTSTRAP] =
-        "Its data directory is empty, and [cluster] bootstrap = off forbids a new cluster. Check "
-        "that its disk is mounted, and start the nodes that have data. If none has, restore a "
-        "backup, or set bootstrap = on to begin without data.",
+        "Its data directory is empty. If this is a new cluster, run 'conclave cluster init' once. "
+        "Otherwise check that its disk is mounted, and start the nodes that have data. If none "
+        "has, restore a backup.",
 };
 static_assert(HEALTH_BOOTSTRAP_OFF - HEALTH_FIRST_START ==
                   WIRE_WAITS_END - 1 - WIRE_WAIT_FIRST_START,
@@ -119,10 +119,11 @@ static const char *reason_in_memory(uint16_t wait) {
     if (wait == WIRE_WAIT_OPERATOR || wait == WIRE_WAIT_RESTORE)
         return "Too many nodes have restarted, and with durability = memory this means that the "
                "state is lost. Before you restart any other node, save what is left with 'conclave "
-               "snapshot save --without-leader'. Then start all nodes with empty data directories.";
+               "snapshot save --without-leader'. Then start all nodes with empty data directories, "
+               "and run 'conclave cluster init'.";
     if (wait == WIRE_WAIT_BOOTSTRAP)
-        return "Its data directory is empty, and [cluster] bootstrap = off forbids a new cluster. "
-               "If no node that runs has the state, set bootstrap = on to begin without data.";
+        return "Its data directory is empty. If no node that runs has the state, run 'conclave "
+               "cluster init' to begin without data.";
     return reasons[wait];
 }
 

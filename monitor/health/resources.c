@@ -24,7 +24,7 @@ void check_disks(struct checker *checker) {
             checker_emit(
                 checker, HEALTH_LOCKS_CLOSED, 0,
                 "The cluster was restored with --lock-delay, and grants no lock for another "
-                "%u s. You need not do anything.",
+                "%u s. If no former holder is left, 'conclave cluster open-locks' ends that early.",
                 (node->report.health.closed_ms - 1) / 1000 + 1);
     }
 }

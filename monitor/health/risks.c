@@ -14,7 +14,8 @@ static const struct {
      "restore the backup instead."},
     {WIRE_RISK_DATA_IN_MEMORY, HEALTH_DATA_IN_MEMORY,
      "has its data directory on tmpfs or ramfs, so a restart of its machine loses its data, in "
-     "spite of durability = disk. Put [node] data_dir on a disk."},
+     "spite of durability = disk. Put [node] data_dir on a disk, or releases after 0.8.0 refuse "
+     "to start."},
     {WIRE_RISK_LISTS_ONLY_ITSELF, HEALTH_SECOND_CLUSTER,
      "would found a second, empty cluster if it lost its disk, because [cluster] nodes names no "
      "other member. Set [cluster] bootstrap = off in its file. No restart is needed."},
@@ -30,6 +31,9 @@ static const struct {
     {WIRE_RISK_FILE_LIMIT, HEALTH_FILE_SIZE_LIMIT,
      "has a limit on the size of files, so writes can fail although its disk has space. Remove "
      "the limit of ulimit -f or LimitFSIZE."},
+    {WIRE_RISK_OPEN, HEALTH_OPEN_BY_CHOICE,
+     "has [security] open = on, so whoever reaches its port can read and change everything. To "
+     "change that, see docs/operating/open-to-secure.md."},
 };
 
 void check_risks(struct checker *checker) {

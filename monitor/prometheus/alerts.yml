@@ -351,7 +351,7 @@ groups:
           description: >-
             Its log names the other node and the reason. Check the certificates, authorities and clocks of both.
       - alert: ConclaveNodeOpen
-        expr: conclave:troubles{kind="open"}
+        expr: conclave:troubles{kind="open",level="warning"}
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -362,7 +362,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "The cluster was restored, and grants no locks yet"
-          description: "Wait for the end of the restore's --lock-delay."
+          description: "Wait for the end of the restore's --lock-delay, or end it with 'conclave cluster open-locks'."
       - alert: ConclaveTokensAhead
         expr: conclave:troubles{kind="tokens_ahead"}
         for: 15m

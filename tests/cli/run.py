@@ -63,6 +63,7 @@ import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))  # it is also run by hand
+from harness.folders import temporary_disk
 from harness.network import free_ports
 from harness.waiting import TimedOut, eventually
 
@@ -442,7 +443,7 @@ def main():
         wrapper = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "harness", "own_network.sh")
         os.execv(wrapper, [wrapper, sys.executable, *sys.argv])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    with tempfile.TemporaryDirectory(prefix="transcript.") as work_dir:
+    with tempfile.TemporaryDirectory(prefix="transcript.", dir=temporary_disk()) as work_dir:
         transcript = Transcript(sys.argv[1], sys.argv[2], work_dir)
         try:
             transcript.run()

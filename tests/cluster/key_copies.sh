@@ -8,6 +8,7 @@ copy_key=$(realpath "$(dirname "$0")/../../packaging/systemd/copy-key")
 . "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" udp
 mkdir etc copies credentials
+keys_add_secret on
 cp keys/node-1/{node.pem,cluster.secret} credentials
 mv keys/node-1/{node.pem,cluster.secret} etc # the node cannot read them
 

@@ -53,6 +53,11 @@ allow_late_nodes() { # these commands fail while a node is late
         s/^conclave status --check$/eventually "a healthy cluster" &/'
 }
 is_steady() { local first; first=$("$@") && [[ $first == [0-9]* && $first = "$("$@")" ]]; } # COMMAND...
+add_secret() { # as gateway-users.md says
+    conclave credentials secret cluster/authority/cluster.secret > /dev/null
+    for node in cluster/node-*; do cp -p cluster/authority/cluster.secret "$node"; done
+    sed -i 's/^pre_shared = off/secret = cluster.secret\npre_shared = on/' cluster/node-*/node.ini
+}
 gateways_serve() { for host in 11 12; do eventually "gateway $host to serve" gateway_serves "$net$host" shop; done; }
 add_gateways() {
     commands_below gateway 'Make the files'
@@ -87,7 +92,7 @@ rotation_under_load() {
     [ "$2" != revoking ] || first_commands_of roles
     [ "$2" != backup ] || commands_of < docs/reference/backups.md
     if [ "$2" = gateway-users ]; then # for its passwords
-        first_commands_of security | sed '/cluster new/a sed -i s/^pre_shared.*/pre_shared=on/ cluster/node-*/node.ini'
+        first_commands_of security | sed '/cluster new/a add_secret'
         echo start_canary
         add_gateways passwords
         commands_of < "$page" | sed 's/^.*redis-cli .*/& | grep -xE "OK|me"/'
@@ -97,7 +102,7 @@ rotation_under_load() {
         commands_of < "$page" | sed '/scripts.package/d; /cluster new/a for file in cluster/gateway-*/gateway.ini; do gateway_set_long_timeout $file; done'
         rotation_under_load
     elif [ "$2" = rotating ]; then
-        commands_of < docs/operating/security.md | sed 's/^conclave role set billing/start_canary; &/'
+        commands_of < docs/operating/security.md | sed 's/^conclave role set billing/start_canary; &/; /^conclave cluster new/a add_secret'
         add_gateways certificates
         commands_below gateway-users Certificates
         echo 'cp -r shop former'

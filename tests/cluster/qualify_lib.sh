@@ -55,8 +55,9 @@ configure_host() { # HOST [LINES]
     local device=busy_budget=0
     [ "$PORT" != net_af_packet ] || device=qpairs=${GROUPS_COUNT:-1}
     {
-        printf '[cluster]\nid = 0xc0c1\nnodes = %s\ngroups = %s\n' "$NODES" "${GROUPS_COUNT:-1}"
+        printf '[cluster]\nid = 0xc0c1\nnodes = %s\ngroups = %s\nbootstrap = on\n' "$NODES" "${GROUPS_COUNT:-1}"
         printf '[node]\nid = %s\ndata_dir = %s\n' "$1" "$CLUSTER_DIR/data$1"
+        printf '[security]\nopen = on\n'
         printf '[raft]\nelection = %s\nlog_size = 1MiB\n[wal]\nsegment_size = 4MiB\n' "${ELECTION:-1s}"
         [[ $PORT == udp* ]] || printf '[port]\ntype = dpdk\neal = %s\n' \
             "--no-huge -m 128 --no-pci --no-telemetry --file-prefix q$$-$1 --vdev ${PORT}0,iface=eth,$device"

@@ -9,6 +9,8 @@ stored_cluster_prepare() { # BUILD SAMPLE
     rm "$CLUSTER_DIR"/node?.ini
     tar xJf "tests/formats/clusters/$2.tar.xz" --no-same-owner -C "$CLUSTER_DIR"
     sed -i "s|\"/srv/conclave/|\"$CLUSTER_DIR/|" "$CLUSTER_DIR"/keys/node-?/node.ini
+    grep -q '^pre_shared' "$CLUSTER_DIR/keys/node-1/node.ini" || # the changelog's step for a cluster with passwords
+        sed -i '/^credentials = /a pre_shared = on' "$CLUSTER_DIR"/keys/node-?/node.ini
     export CONCLAVE_CREDENTIALS=$CLUSTER_DIR/keys/admin/admin.pem
     export CLOCK_AHEAD_S=$(($(cat "$CLUSTER_DIR/time") + 3600 - EPOCHSECONDS))
     export LD_PRELOAD=$BIN/tests/gateway/trial/libwrong_clock.so

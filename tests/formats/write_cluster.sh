@@ -3,6 +3,8 @@
 #
 #   tests/formats/write_cluster.sh BUILD-OF-THE-RELEASE SAMPLE [--pre-shared]
 #
+# For a release before 0.8.0, set CLUSTER_BEFORE_0_8=1.
+#
 #   keys/          what `cluster new` has made for three nodes and two groups, with the data directories. Names with
 #                  early/ are in the snapshots, and those with late/ in the logs. Node 1 was killed, the others stopped
 #   users/         each kind of credentials that the release makes, for the identity `user`. The keys protect nothing
@@ -22,7 +24,7 @@ CLUSTER_KEY=0 STATUS_TIMEOUT=10
 cluster_test_prepare "$1" udp
 cluster_secure "$BIN" "${@:3}"
 cd "$CLUSTER_DIR" || exit
-sed -i 's/^pre_shared = off/pre_shared = on/' keys/node-?/node.ini
+keys_add_secret on
 
 offers() { [[ $(conclave credentials new --help) == *"$1"* ]]; } # OPTION
 make_user() { conclave credentials new user --authority keys/authority "$@"; }

@@ -5,7 +5,7 @@ LEDGER=''     # the processes of ledgers and canaries
 BACKGROUND=() # other processes that are killed at the end
 
 put_values() { # COUNT: different keys, with 1,000 bytes that cannot be compressed
-    head -c $(($1 * 750)) /dev/urandom | base64 -w 1000 | awk '{ print "put value/" NR, $0 }' | conclave shell
+    head -c $(($1 * 750)) /dev/urandom | base64 -w 1000 | awk '{ print "put value/" NR, $0 }' | conclave shell --fail-at-end
 }
 
 # Leaves a holder and a waiter behind, whose leases last ten minutes.
@@ -78,7 +78,7 @@ shell_start() { # FILE
     cp "$1" shell.pem
     rm -f lines && mkfifo lines
     exec {SHELL_INPUT}<> lines
-    CONCLAVE_CREDENTIALS=$CLUSTER_DIR/shell.pem start_in_net sh -c 'exec "$0" --timeout 10s shell < lines' "$BIN/client/conclave" > shell.log 2>&1
+    CONCLAVE_CREDENTIALS=$CLUSTER_DIR/shell.pem start_in_net sh -c 'exec "$0" --timeout 10s shell --fail-at-end < lines' "$BIN/client/conclave" > shell.log 2>&1
     shell_writes || die "the shell: $(cat shell.log)"
 }
 shell_writes() {

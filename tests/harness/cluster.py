@@ -13,6 +13,7 @@ from os import environ
 from pathlib import Path
 from signal import SIGKILL, SIGTERM
 
+from harness.folders import temporary_disk
 from harness.network import free_ports
 from harness.processes import Process
 from harness.programs import CONCLAVE, CONCLAVED, program
@@ -67,11 +68,12 @@ class Cluster(CommandLine):
     """The nodes have the numbers 1 to `size`. `nodes` has the Process of each one that runs.
 
     `settings` changes those of SMALL_NODE. With `secure`, the files are those that `conclave cluster new` writes into
-    the folder's `cluster`, and `options` are further words for that command.
+    the folder's `cluster`, and `options` are further words for that command. With `pre_shared = on`, the nodes also get
+    a secret. Without `bootstrap`, they wait for `conclave cluster init`, as by default.
     """
 
-    def __init__(self, size=1, settings="", groups=1, secure=False, options=(), folder=None, build=None):
-        self.folder, self._owns_folder = Path(folder or tempfile.mkdtemp(prefix="cluster.")), not folder
+    def __init__(self, size=1, settings="", groups=1, secure=False, options=(), folder=None, build=None, bootstrap=True):
+        self.folder, self._owns_folder = Path(folder or tempfile.mkdtemp(prefix="cluster.", dir=temporary_disk())), not folder
         self.build, self.nodes, self._runs = build, {}, []
         first = free_ports(size * groups)
         self.ports = {number + 1: first + number * groups for number in range(size)}
@@ -85,7 +87,16 @@ class Cluster(CommandLine):
                 self.config(number).parent.mkdir(parents=True)
                 self.config(number).write_text(f"[cluster]\nid = 1\nnodes = {members}\n[node]\nid = {number}")
             own = f"[node]\ndata_dir = {self.data(number)}\n" + (f"[cluster]\ngroups = {groups}" if groups > 1 else "")
-            self.configure(number, own, SMALL_NODE, settings)
+            self.configure(number, own, SMALL_NODE, "[cluster]\nbootstrap = on" if bootstrap else "", settings)
+        if secure and "pre_shared = on" in settings:
+            self._add_secret()
+
+    def _add_secret(self):
+        secret = self.folder / "cluster/authority/cluster.secret"
+        self.conclave("credentials", "secret", secret)
+        for number in self.ports:
+            shutil.copy(secret, self.config(number).parent)
+            self.configure(number, "[security]\nsecret = cluster.secret")
 
     def __enter__(self):
         self.start()
@@ -141,7 +152,11 @@ class Cluster(CommandLine):
         shutil.rmtree(self.data(number))
 
     def restore(self, backup, *options):
-        """Kills all nodes, and starts them with the data of a backup."""
+        """Kills all nodes, and starts them with the data of a backup. By default, locks are open and credentials stay."""
+        if "--lock-delay" not in options:
+            options += "--lock-delay", "0s"
+        if "--revoke-credentials" not in options and "--keep-credentials" not in options:
+            options += ("--keep-credentials",)
         self.kill()
         for number in self.ports:
             self.erase(number)

@@ -17,6 +17,10 @@ keys_prepare() { # BUILD PORT [OPTION of cluster new...]
     for node in "${ALL_NODES[@]}"; do set_key "$node" data_dir "$CLUSTER_DIR/data$node"; done
 }
 set_key() { sed -i "s|^$2 = .*|$2 = $3|" "keys/node-$1/node.ini"; } # NODE KEY VALUE
+keys_add_secret() { # VALUE of pre_shared
+    cluster_make_secret
+    sed -i "/^secret = /d; s/^pre_shared = .*/secret = cluster.secret\npre_shared = $1/" keys/node-*/node.ini
+}
 
 # Makes the files of a further node, as docs/operating/members.md says, and adds it to the endpoints.
 make_node() { # NODE
@@ -29,7 +33,7 @@ make_node() { # NODE
     mkdir "keys/node-$1"
     conclave credentials node "$1" --authority keys/authority --out "keys/node-$1/node.pem" > /dev/null
     {
-        cluster_config "$1" "$nodes"
+        cluster_config "$1" "$nodes" | sed '/^open = on$/d'
         printf '[security]\ncredentials = node.pem\npre_shared = off\nadministrators = admin\n'
     } > "keys/node-$1/node.ini"
 }

@@ -87,10 +87,8 @@ users_prepare() { # BUILD
     local node
     needs_programs etcdctl curl openssl jq
     keys_prepare "$1" udp
-    for node in $(seq "$CLUSTER_NODES"); do
-        set_key "$node" pre_shared on
-        set_key "$node" administrators 'admin\ngateways = gateway'
-    done
+    keys_add_secret on
+    for node in $(seq "$CLUSTER_NODES"); do set_key "$node" administrators 'admin\ngateways = gateway'; done
     openssl req -x509 -newkey ed25519 -nodes -subj /CN=gateway -addext subjectAltName=IP:127.0.0.1 \
         -keyout listener.key -out listener.crt 2> /dev/null
     certificate keys > clients.crt

@@ -36,7 +36,7 @@ unshare --net --mount --pid --fork --kill-child sh -ec 'ip link set lo up
   shift; exec chroot "$@"' "$root" "$volume" --userspec "$user" "$root" "${command[@]}" &
 engine=$!
 until node=$(pgrep -P $engine -x conclaved); do kill -0 $engine && sleep 0.1; done
-nsenter --net -t "$node" chroot "$root" sh -c '. /root/cluster/admin/env && conclave lock printer --wait 1m -- echo inside'
+nsenter --net -t "$node" chroot "$root" sh -c '. /root/cluster/admin/env && conclave cluster init && conclave lock printer --wait 1m -- echo inside'
 kill -TERM "$node"
 wait $engine
 engine=''

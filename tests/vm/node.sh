@@ -27,6 +27,9 @@ cat > /data/node.ini <<END
 [cluster]
 id = 0x66
 nodes = ${nodes%, }
+bootstrap = on
+[security]
+open = on
 [node]
 id = $n
 data_dir = /data/node

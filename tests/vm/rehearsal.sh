@@ -75,6 +75,7 @@ forget_port() {
 # The first time, a client takes the lock that must survive everything else. Then all nodes stop and start again.
 start_twice() {
   follow_all "$@" Start || return
+  [ -n "$token" ] || variables='. cluster/admin/env' follow "1 2 3" "Found the cluster" || return
   [ -n "$token" ] || token=$(conclave lock kept --detach --ttl 24h --timeout 1m) || return
   back || return
   on_all 'grep -q "^CapPrm:.0*$" /proc/$(systemctl show -P MainPID conclave)/status' || why "a node has capabilities" || return

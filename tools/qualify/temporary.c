@@ -68,6 +68,7 @@ bool temporary_open(struct temporary *temporary, const struct config *real, uint
     struct config *config = &temporary->config;
     *temporary = (struct temporary){.config = *real, .secret_fd = -1, .credentials_fd = -1};
     config->node.cluster = cluster;
+    config->node.never_founds = false;
     config->groups = 1;
     config->node.group = wire_group_encode(0, 1);
     config->beacons = (struct config_beacons){.are_off = true};

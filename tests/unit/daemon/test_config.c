@@ -56,11 +56,52 @@ static void accept_key(const char *section, const char *line) {
     accept_text(text);
 }
 
+static void refuse_security(const char *lines, const char *part) {
+    char text[4096];
+    snprintf(text, sizeof text, MINIMUM "[security]\n%s\n", lines);
+    assert_false(parse(text));
+    assert_int_equal(errors.count, 1);
+    if (strstr(errors.list[0].text, part) == NULL) fail_msg("%s", errors.list[0].text);
+}
+
+static void only_a_choice_lets_the_secret_count_beside_a_certificate(void **state) {
+    accept_key("security", "credentials = c");
+    assert_true(config_is_secure(&config) && !config.security.pre_shared);
+    accept_key("security", "secret = s");
+    assert_true(config_is_secure(&config) && config.security.pre_shared);
+    accept_key("security", "secret = s\ncredentials = c\npre_shared = off");
+    assert_false(config.security.pre_shared);
+    accept_key("security", "secret = s\ncredentials = c\npre_shared = on");
+    assert_true(config.security.pre_shared);
+    refuse_security("secret = s\ncredentials = c", "needs pre_shared = on or off");
+    refuse_security("credentials = c\npre_shared = on", "add secret = FILE");
+    refuse_security("secret = s\npre_shared = off", "add credentials = FILE");
+    refuse_security("administrators = a", "no effect on an open node");
+    refuse_security("credentials = c\nopen = on", "contradicts");
+}
+
+static bool is_local(const char *address, const char *more) {
+    char text[512];
+    snprintf(text, sizeof text, "[cluster]\nid = 1\nnodes = 1@%s:7100\n" NODE "%s", address, more);
+    accept_text(text);
+    return config_is_local(&config);
+}
+
+static void only_loopback_is_local(void **state) {
+    assert_true(is_local("127.1.2.3", "") && is_local("[::1]", "") && is_local("localhost", ""));
+    assert_false(is_local("10.0.0.1", "") || is_local("[fd00::1]", "") || is_local("db-1", ""));
+    assert_false(is_local("127.0.0.1", "listen = 0.0.0.0:7100"));
+    assert_false(is_local("127.0.0.1", "listen = [::]:7100"));
+    assert_false(is_local("10.0.0.1", "listen = 127.0.0.1:7100")); // behind a proxy
+    assert_false(is_local("localhost", "[port]\ntype = dpdk"));
+}
+
 static void defaults_are_those_documented(void **state) {
     (void)state;
     accept_text(MINIMUM);
     const struct node_options *o = &config.node;
     assert_true(o->cluster == 0xc0c1 && o->id == 1 && o->node_count == 3 && !o->memory);
+    assert_true(o->never_founds && !config.security.is_open);
     assert_true(o->nodes[2].id == 3 &&
                 o->nodes[2].endpoint == wire_endpoint_encode(0x0a000003, 7101));
     assert_true(config.endpoint == wire_endpoint_encode(0x0a000001, 7100));
@@ -765,6 +806,8 @@ static void data_under_an_odd_name_is_still_found(void **state) {
 SUITE(config) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_are_those_documented),
+        cmocka_unit_test(only_a_choice_lets_the_secret_count_beside_a_certificate),
+        cmocka_unit_test(only_loopback_is_local),
         cmocka_unit_test(beacons_are_addresses_of_different_nodes),
         cmocka_unit_test(a_profile_gives_what_is_not_given),
         cmocka_unit_test(every_key_is_read),
