@@ -83,7 +83,7 @@ static bool store_choice(const char *what, const struct option_spec *spec, const
     return usage_refuse("%s '%s' is not valid: choose one of %s.", what, text, spec->value);
 }
 
-static bool store_in_list(const char *what, const char *text, struct option_list *list) {
+static bool add_to_list(const char *what, const char *text, struct option_list *list) {
     if (list->count == OPTION_LIST_MAX)
         return usage_refuse("%s can be given at most %d times.", what, OPTION_LIST_MAX);
     list->texts[list->count++] = text;
@@ -121,7 +121,7 @@ static bool store_value(const struct args *args, const struct option_spec *spec,
     case OPTION_NUMBER:
         return parse_number(what, text, spec->min, spec->max, place);
     case OPTION_LIST:
-        return place == &discarded || store_in_list(what, text, place);
+        return place == &discarded || add_to_list(what, text, place);
     default:
         return store_choice(what, spec, text, place);
     }
