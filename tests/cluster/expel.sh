@@ -5,6 +5,7 @@
 #   tests/cluster/expel.sh BUILD udp|dpdk [grace]
 . "$(dirname "$0")/../harness/lib.sh"
 keys_prepare "$1" "$2"
+keys_add_secret off # as in the files of release 0.8.0
 start_all
 canary_start
 REMOVED='it has been removed from the cluster'

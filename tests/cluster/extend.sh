@@ -32,7 +32,7 @@ answers 2 'has no node-ID/node.ini' conclave cluster extend "$node"
 answers 2 'ID@HOST:PORT' conclave cluster extend 3 --dir keys
 answers 2 'No node would start' conclave cluster extend "3@$first" --dir keys
 mv keys/authority away
-answers 1 'authority/cluster.secret' conclave cluster extend "$node" --dir keys
+answers 1 'authority/\(cluster.secret\|authority.pem\)' conclave cluster extend "$node" --dir keys
 mv away keys/authority
 
 headline "the right files"

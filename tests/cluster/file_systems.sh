@@ -40,9 +40,9 @@ survives_full_disk() {
     rm "$data"/filler*
 }
 
-start_again
+[ "$2" = tmpfs ] || start_again
 case $2 in
-tmpfs) logged 'warning .*is on tmpfs' ;;
+tmpfs) ends_with 1 'is on tmpfs' "$BIN/dataplane/conclaved" --config "$CLUSTER_DIR/node1.ini" || die "no refusal" ;;
 btrfs)
     no_warning
     survives_full_disk

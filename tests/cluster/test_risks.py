@@ -1,10 +1,8 @@
 """Lasting risks: each finding begins and ends, in `conclave status --check`, in the log, and on the status port."""
 import resource
 import shutil
-import tempfile
 import unittest
 import urllib.request
-from pathlib import Path
 
 from harness.cluster import Cluster
 from harness.faults import lossy_link
@@ -85,25 +83,6 @@ class Risks(unittest.TestCase):
         self.assertIn(f"files_deleted ({file})", cluster.log(1))
         aside.rename(file)
         self.await_end(cluster, "files_deleted", 1)
-
-    def test_data_on_tmpfs(self):
-        if "/dev/shm tmpfs" not in Path("/proc/mounts").read_text():
-            self.skipTest("it needs a tmpfs")
-        memory, cluster = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm")), Cluster(1)
-        cluster.configure(1, f"[node]\ndata_dir = {memory}/data")
-        self.enterContext(cluster).leader()
-        self.await_finding(cluster, "data_in_memory", "warning", 1)
-        statuses = [cluster.run("status", option).returncode for option in ("--check", "--strict")]
-        self.assertEqual(statuses, [0, UNHEALTHY])
-        for settings in (
-            f"data_dir = {memory}/other\ndurability = memory",
-            f"data_dir = {cluster.data(1)}\ndurability = disk",
-        ):
-            cluster.stop()
-            cluster.configure(1, "[node]\n" + settings)
-            cluster.start()
-            cluster.conclave("put", "key", "value")
-            cluster.conclave("status", "--strict")
 
     def test_a_node_that_could_found_a_second_cluster(self):
         cluster = self.enterContext(Cluster(3))

@@ -15,6 +15,7 @@ FORMAT=${1:?usage: tests/formats/write.sh FORMAT [BUILD-OF-THAT-COMMIT]}
 # The notes of leases contain the name of the host.
 [ -n "${OWN_HOST_NAME:-}" ] || OWN_HOST_NAME=1 exec unshare --uts "$BASH" "$0" "$@"
 hostname writer
+[ "$FORMAT" -ge 13 ] || export CLUSTER_BEFORE_0_8=1
 . "$(dirname "$0")/lib.sh"
 needs_root "a fixed address"
 [ ! -e "$STORED" ] || die "$STORED exists already"
