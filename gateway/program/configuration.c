@@ -38,6 +38,8 @@ static const struct config_key keys[] = {
     TEXT(security, credentials, ""),
     {"security", "without_tls", CONFIG_KIND_CHOICE, FIELD(security.without_tls), .fallback = "off",
      .choices = {"off", "on"}},
+    {"security", "open", CONFIG_KIND_CHOICE, FIELD(security.is_open), .fallback = "off",
+     .choices = {"off", "on"}},
 
     TEXT(mirror, prefix, ""),
     TEXT(mirror, data_dir, ""),

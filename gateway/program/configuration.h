@@ -41,6 +41,7 @@ struct configuration {
     struct {
         char credentials[CONFIG_PATH_BYTES];
         bool without_tls;
+        bool is_open; // clients beyond loopback may be served without any credentials
     } security;
     struct {
         char prefix[CONFIGURATION_MIRROR_MAX + 1], data_dir[CONFIG_PATH_BYTES];
@@ -117,6 +118,9 @@ void configuration_warn(const struct configuration *configuration);
 bool configuration_overlaps(const struct configuration *configuration, enum registry_protocol one,
                             enum registry_protocol other);
 bool listen_address_is_loopback(const struct listen_address *listener);
+// Does this listener serve a client that has neither a login nor a certificate?
+bool configuration_admits_anybody(const struct configuration *configuration,
+                                  const struct listen_address *listener);
 bool listen_list_has(const struct listen_list *list, bool with_tls);
 
 // Finds values that are wrong together, and splits the lists. For configuration_read().

@@ -66,6 +66,30 @@ bool listen_address_is_loopback(const struct listen_address *listener) {
            endpoint_is_loopback(host_port_literal(&listener->address));
 }
 
+bool configuration_admits_anybody(const struct configuration *configuration,
+                                  const struct listen_address *listener) {
+    const bool has_logins =
+        configuration->security.credentials[0] != 0 && !configuration->users.as_gateway;
+    return !has_logins && !(listener->with_tls && configuration->tls.client_authority[0] != 0 &&
+                            configuration->tls.requires_certificate);
+}
+
+// Why a listener for keys must not be on the network, or NULL.
+static const char *find_exposure(const struct configuration *configuration,
+                                 const struct listen_address *listener) {
+    const bool is_secure = configuration->security.credentials[0] != 0;
+    if (listen_address_is_loopback(listener)) return NULL;
+    if (is_secure && !listener->with_tls && !configuration->security.without_tls)
+        return "would open a secure cluster to the network without encryption; set [tls] "
+               "certificate and key, or allow it with [security] without_tls = on";
+    if (configuration->security.is_open || !configuration_admits_anybody(configuration, listener))
+        return NULL;
+    return is_secure ? "would let anybody act as the gateway; require certificates with [tls] "
+                       "client_authority, or allow it with [security] open = on or --open"
+                     : "would serve all keys to anybody on the network; set [security] "
+                       "credentials, or allow it with [security] open = on or --open";
+}
+
 struct service_settings {
     const char *section;
     enum registry_protocol protocol; // whose schemes it has
@@ -123,13 +147,8 @@ static char *add_listener(struct configuration *configuration,
                                                     : "leave it out");
     if (listener.with_tls && configuration->tls.certificate[0] == 0)
         return g_strdup("needs [tls] certificate and key");
-    if (!listener.with_tls && !service->has_no_keys &&
-        configuration->security.credentials[0] != 0 && !configuration->security.without_tls &&
-        !listen_address_is_loopback(&listener))
-        return g_strdup("would open a secure cluster to the network without encryption; set [tls] "
-                        "certificate and key, or allow it with [security] without_tls = on");
     ports->listeners.items[ports->listeners.count++] = listener;
-    return NULL;
+    return service->has_no_keys ? NULL : g_strdup(find_exposure(configuration, &listener));
 }
 
 // False: the service is off.

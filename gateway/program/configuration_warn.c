@@ -21,14 +21,14 @@ static void warn_of_listener(const struct configuration *configuration, const ch
     bool wants_certificates =
         configuration->tls.client_authority[0] != 0 && configuration->tls.requires_certificate;
     bool is_secure = configuration->security.credentials[0] != 0;
-    if (is_secure && !configuration->users.as_gateway) return; // each client logs in
-    if (wants_certificates && !listener->with_tls) {
+    if (!configuration_admits_anybody(configuration, listener)) return;
+    if (wants_certificates) {
         own_warning_set(WARNING_LISTENER_WITHOUT_TLS, true);
         log_line(LEVEL_WARNING,
                  "[%s] listen: port %u of %s has no TLS, so it serves all keys without the "
                  "certificate that [tls] requires. For probes and metrics, use [status] listen",
                  section, address->port, address->host);
-    } else if (is_secure && !wants_certificates && !listen_address_is_loopback(listener)) {
+    } else if (is_secure && !listen_address_is_loopback(listener)) {
         own_warning_set(WARNING_LISTENER_OPEN, true);
         log_line(LEVEL_WARNING,
                  "[%s] listen: whoever reaches port %u of %s acts with the gateway's credentials. "

@@ -3,7 +3,6 @@
 
 #include <event2/event.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <systemd/sd-daemon.h>
 
@@ -416,8 +415,6 @@ static void close_parts(struct gateway *gateway) {
 enum gateway_exit gateway_run(const struct configuration *configuration) {
     char error[SERVER_ERROR_BYTES];
     signal(SIGXFSZ, SIG_IGN); // the write fails instead
-    // No core dumps with keys or passwords, and no debugger without privileges.
-    if (configuration->security.credentials[0] != 0) prctl(PR_SET_DUMPABLE, 0);
     struct gateway gateway = {.configuration = configuration, .loop = event_base_new()};
     if (gateway.loop == NULL) {
         on_failed(&gateway, "no event loop. Check the limit of open files");

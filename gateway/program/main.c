@@ -1,5 +1,6 @@
 // The command line of conclave-gateway.
 #include <getopt.h>
+#include <sys/prctl.h>
 
 #include "log_output.h"
 #include "program/program_internal.h"
@@ -27,6 +28,7 @@ static const char help[] =
     "  --prefix PREFIX            store the clients' keys under this prefix\n"
     "  --credentials FILE         of the gateway, for a secure cluster\n"
     "  --identity gateway         all clients act with these credentials\n"
+    "  --open                     serve clients on other machines without credentials\n"
     "  --data-dir DIR             keep the history of keys across restarts\n"
     "\n"
     "A configuration for clients on other machines:\n"
@@ -78,6 +80,7 @@ enum {
     CREDENTIALS,
     DATA_DIR,
     IDENTITY,
+    OPEN,
     FLAGS
 };
 
@@ -93,12 +96,32 @@ static const struct option options[] = {
     {"prefix", required_argument, NULL, PREFIX},
     {"credentials", required_argument, NULL, CREDENTIALS},
     {"identity", required_argument, NULL, IDENTITY},
+    {"open", no_argument, NULL, OPEN},
     {"data-dir", required_argument, NULL, DATA_DIR},
     {"config", required_argument, NULL, 'c'},
     {"check", no_argument, NULL, 'k'},
     {"version", no_argument, NULL, 'v'},
     {"help", no_argument, NULL, 'h'},
     {0}};
+
+// ZooKeeper's clients send passwords also to an open gateway.
+static bool handles_secrets(const struct configuration *configuration) {
+    return configuration->security.credentials[0] != 0 || configuration->tls.key[0] != 0 ||
+           configuration_serves(configuration, REGISTRY_ZOOKEEPER);
+}
+
+static bool has_lost_security(const struct configuration *configuration) {
+    const char *directory = configuration->mirror.data_dir;
+    if (configuration->security.credentials[0] != 0 || configuration->security.is_open ||
+        directory[0] == 0 || !cluster_mirror_was_secure(directory))
+        return false;
+    fprintf(stderr,
+            "conclave-gateway: [mirror] data_dir: %s has the keys of a secure cluster, but "
+            "[security] credentials is missing; set it again, or delete these keys with "
+            "[security] open = on or --open\n",
+            directory);
+    return true;
+}
 
 static enum gateway_exit run(const struct configuration_source *source, bool only_check) {
     static struct configuration configuration;
@@ -107,6 +130,9 @@ static enum gateway_exit run(const struct configuration_source *source, bool onl
         config_print_errors(&errors, stderr);
         return EXIT_USAGE;
     }
+    if (has_lost_security(&configuration)) return EXIT_USAGE;
+    // No core dumps with keys or passwords, and no debugger without privileges.
+    if (handles_secrets(&configuration)) (void)prctl(PR_SET_DUMPABLE, 0);
     if (only_check) {
         if (!gateway_check_files(&configuration)) return EXIT_USAGE;
         configuration_warn(&configuration);
@@ -120,19 +146,25 @@ static enum gateway_exit run(const struct configuration_source *source, bool onl
 }
 
 int main(int argc, char **argv) {
-    struct flag flags[FLAGS] = {
-        [ENDPOINTS] = {"cluster", "endpoints"},       [LISTEN] = {"etcd", "listen"},
-        [REDIS_LISTEN] = {"redis", "listen"},         [REDIS_INSTANCES] = {"redis", "instances"},
-        [REDIS_FLUSH] = {"redis", "flush"},           [PREFIX] = {"mirror", "prefix"},
-        [CREDENTIALS] = {"security", "credentials"},  [DATA_DIR] = {"mirror", "data_dir"},
-        [IDENTITY] = {"users", "identity"},           [STATUS_LISTEN] = {"status", "listen"},
-        [ZOOKEEPER_LISTEN] = {"zookeeper", "listen"}, [CONSUL_LISTEN] = {"consul", "listen"}};
+    struct flag flags[FLAGS] = {[ENDPOINTS] = {"cluster", "endpoints"},
+                                [LISTEN] = {"etcd", "listen"},
+                                [REDIS_LISTEN] = {"redis", "listen"},
+                                [REDIS_INSTANCES] = {"redis", "instances"},
+                                [REDIS_FLUSH] = {"redis", "flush"},
+                                [PREFIX] = {"mirror", "prefix"},
+                                [CREDENTIALS] = {"security", "credentials"},
+                                [DATA_DIR] = {"mirror", "data_dir"},
+                                [IDENTITY] = {"users", "identity"},
+                                [STATUS_LISTEN] = {"status", "listen"},
+                                [ZOOKEEPER_LISTEN] = {"zookeeper", "listen"},
+                                [CONSUL_LISTEN] = {"consul", "listen"},
+                                [OPEN] = {"security", "open"}};
     struct configuration_source source = {.flags = flags, .flag_count = FLAGS};
     bool only_check = false;
     standard_files_reserve();
     for (int option; (option = getopt_long(argc, argv, "c:h", options, NULL)) != -1;) {
         if (option < FLAGS) {
-            flags[option].value = optarg;
+            flags[option].value = option == OPEN ? "on" : optarg;
         } else if (option == 'c') {
             source.path = optarg;
         } else if (option == 'k') {

@@ -24,9 +24,14 @@ static char *print(const struct configuration *configuration) {
 
 static void check_listeners(const struct configuration *configuration,
                             const struct listen_list *listeners) {
-    for (uint32_t i = 0; i < listeners->count; i++)
-        MUST(listeners->items[i].with_tls || listen_address_is_loopback(&listeners->items[i]) ||
-             configuration->security.credentials[0] == 0 || configuration->security.without_tls);
+    for (uint32_t i = 0; i < listeners->count; i++) {
+        const struct listen_address *listener = &listeners->items[i];
+        if (listen_address_is_loopback(listener)) continue;
+        MUST(listener->with_tls || configuration->security.credentials[0] == 0 ||
+             configuration->security.without_tls);
+        MUST(configuration->security.is_open ||
+             !configuration_admits_anybody(configuration, listener));
+    }
 }
 
 // The service relies on these.

@@ -25,6 +25,7 @@ struct conclave_options cluster_handle_options(const struct cluster *cluster) {
                                      .leases = 1,
                                      .locks = 1,
                                      .watches = 2,
+                                     .polled = true,
                                      .credentials = options->credentials,
                                      .size = sizeof(struct conclave_options)};
 }
@@ -155,7 +156,8 @@ static bool open_parts(struct cluster *cluster, char error[256]) {
     struct conclave_options own = cluster_handle_options(cluster);
     conclave_t *handle;
     if (options->directory != NULL) {
-        cluster->file = mirror_file_open(options->directory, cluster->keyspace.mirror, error);
+        cluster->file = mirror_file_open(options->directory, options->credentials[0] != 0,
+                                         cluster->keyspace.mirror, error);
         if (cluster->file == NULL) return false;
     }
     if (conclave_open(&own, &handle, error) != CONCLAVE_OK) return false;

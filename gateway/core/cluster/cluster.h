@@ -25,6 +25,9 @@ struct cluster_options { // must outlive the cluster
     void *context;
 };
 
+// Has a gateway with credentials used this directory last? One without them deletes its mirror.
+bool cluster_mirror_was_secure(const char *directory);
+
 struct cluster;
 
 // NULL: `error` says what to do.

@@ -48,7 +48,8 @@ void handles_close(struct cluster *cluster); // ends their requests, but frees n
 // small steps.
 
 // Locks the directory. NULL: `error` says what to do.
-struct mirror_file *mirror_file_open(const char *directory, struct mirror *mirror, char error[256]);
+struct mirror_file *mirror_file_open(const char *directory, bool is_secure, struct mirror *mirror,
+                                     char error[256]);
 // Fills the empty mirror from the file, if there is one.
 struct image_content mirror_file_read(struct mirror_file *file, const struct image_pause *pause);
 // Writes a part of what the file lacks. True: there is more to write.

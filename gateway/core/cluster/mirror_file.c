@@ -11,6 +11,7 @@
 
 #define NAME       "mirror"
 #define NEW_NAME   "mirror.new"
+#define SECURE     "secure" // an empty file: the mirror is from a secure cluster
 #define STEP_BYTES (128 * KIB)
 #define GROWTH_MIN (64 * MIB) // before a file is replaced
 #define RETRY_NS   (10 * SECOND_NS)
@@ -55,12 +56,35 @@ struct image_content mirror_file_read(struct mirror_file *file, const struct ima
     return content;
 }
 
-struct mirror_file *mirror_file_open(const char *directory, struct mirror *mirror,
+bool cluster_mirror_was_secure(const char *directory) {
+    g_autofree char *path = g_build_filename(directory, SECURE, NULL);
+    return access(path, F_OK) == 0;
+}
+
+static bool remove_name(int directory, const char *name) {
+    return unlinkat(directory, name, 0) == 0 || errno == ENOENT;
+}
+
+// An open gateway must not serve the history of a secure cluster. False: see errno.
+static bool note_security(int directory, bool is_secure) {
+    if (is_secure) {
+        // On a full disk, this fails like the mirror's own file, without which the gateway works.
+        int fd = openat(directory, SECURE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        if (fd >= 0) (void)close(fd);
+        return true;
+    }
+    return faccessat(directory, SECURE, F_OK, 0) != 0 ||
+           (remove_name(directory, NAME) && remove_name(directory, NEW_NAME) &&
+            remove_name(directory, SECURE));
+}
+
+struct mirror_file *mirror_file_open(const char *directory, bool is_secure, struct mirror *mirror,
                                      char error[256]) {
     int fd = g_mkdir_with_parents(directory, 0700) == 0
                  ? open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
                  : -1;
-    if (fd < 0 || access(directory, W_OK) != 0 || flock(fd, LOCK_EX | LOCK_NB) != 0) {
+    if (fd < 0 || access(directory, W_OK) != 0 || flock(fd, LOCK_EX | LOCK_NB) != 0 ||
+        !note_security(fd, is_secure)) {
         (void)snprintf(error, 256, "The mirror's directory %s cannot be used: %s.", directory,
                        errno == EWOULDBLOCK ? "another gateway has it. Give each its own"
                                             : strerror(errno));

@@ -8,7 +8,10 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+from harness.network import free_ports
+from harness.processes import Process
 from harness.programs import CONCLAVE, GATEWAY, program
+from harness.waiting import eventually
 from support import make_certificate
 
 PAGE = (Path(__file__).resolve().parents[3] / "docs/reference/settings.md").read_text()
@@ -111,7 +114,7 @@ class Program(unittest.TestCase):
     def test_zookeeper_is_shown_only_if_it_is_served(self):
         self.assertNotIn("zookeeper", self.check("")[1])
         user = "digest:super:D/InIHSb7yEEbrWz8b9l71RjZJU="
-        status, text = self.check(f"[etcd]\r\nlisten = off\r\n[ZooKeeper]\r\nlisten = a:1\r\nsuper_user = {user}\r\n")
+        status, text = self.check(f"[etcd]\r\nlisten = off\r\n[ZooKeeper]\r\nlisten = a:1\r\nsuper_user = {user}\r\n", "--open")
         for line in "prefix = zookeeper/", "min_timeout = 4s", f"super_user = {user}":
             self.assertIn(line + "\n", text)
         self.assertEqual(self.check(text), (0, text))
@@ -119,7 +122,7 @@ class Program(unittest.TestCase):
     def test_prefixes_that_overlap_get_a_warning(self):
         for name in "zookeeper", "consul":
             for prefix, warns in (name[:3], True), (name + "/app/", True), (name + "-redis/", False), ("''", False):
-                text = f"[redis]\nlisten = a:1\nprefix = {prefix}\n"
+                text = f"[security]\nopen = on\n[redis]\nlisten = a:1\nprefix = {prefix}\n"
                 self.assertEqual(f"overlaps [{name}]" in self.check(text, f"--{name}-listen", "a:2")[1], warns, prefix)
                 self.assertNotIn("overlaps", self.check(text)[1])
 
@@ -133,7 +136,7 @@ class Program(unittest.TestCase):
             (secure + "[users]\nidentity = gateway\n", "127.0.0.1:1", None),
             (secure + "[users]\nidentity = gateway\n" + tls, "0.0.0.0:1", "acts with the gateway's credentials"),
         ]:
-            status, said = self.check(text, "--zookeeper-listen", listen)
+            status, said = self.check(text, "--zookeeper-listen", listen, "--open")
             self.assertEqual((status, said.count("[zookeeper] listen: ")), (0, bool(warning)), said)
             self.assertIn(warning or "", said)
 
@@ -163,7 +166,7 @@ class Program(unittest.TestCase):
     def test_consul_is_shown_only_if_it_is_served(self):
         self.assertNotIn("consul", self.check("")[1])
         # Without its listener, the prefix of [zookeeper] means nothing.
-        status, text = self.check("[etcd]\r\nlisten = off\r\n[Consul]\r\nlisten = a:1\r\nprefix = zookeeper/\r\n")
+        status, text = self.check("[etcd]\r\nlisten = off\r\n[Consul]\r\nlisten = a:1\r\nprefix = zookeeper/\r\n", "--open")
         for line in "prefix = zookeeper/", "datacenter = dc1", "body = 512KiB", "min_ttl = 10s":
             self.assertIn(line + "\n", text)
         self.assertEqual(self.check(text), (0, text))
@@ -210,7 +213,7 @@ class Program(unittest.TestCase):
             (shared + required, "0.0.0.0:1", None),
             (secure + required, "0.0.0.0:1, http://127.0.0.1:2", None),
         ]:
-            status, said = self.check(text, "--listen", listen)
+            status, said = self.check(text, "--listen", listen, "--open")
             self.assertEqual((status, "[etcd] listen: " in said), (0, bool(warning)), said)
             self.assertIn(warning or "", said)
 
@@ -228,7 +231,7 @@ class Program(unittest.TestCase):
             ("[etcd]\nadvertise = https://proxy:1", None),
             (redis + "[etcd]\nlisten = off\nadvertise = http://0.0.0.0:2", None),
         ]:
-            status, said = self.check(text)
+            status, said = self.check(text, "--open")
             self.assertEqual((status, "] advertise: " in said), (0, bool(warning)), said)
             self.assertIn(warning or "", said)
 
@@ -246,6 +249,40 @@ class Program(unittest.TestCase):
                 other = listen.replace("http", scheme).replace(":23", ":63")
                 self.assertEqual(self.check(text, option, other)[0], status, (text, other))
         self.assertEqual(self.check(secure, "--status-listen", "0.0.0.0:2381")[0], 0)
+
+    def test_beyond_loopback_it_is_open_only_if_its_settings_say_so(self):
+        secure, tls = self.secure_settings()
+        required, shared = tls + "client_authority = own.pem\n", secure + "[users]\nidentity = gateway\n"
+        optional = required + "client_certificates = optional\n"
+        for option in "--listen", "--redis-listen", "--zookeeper-listen", "--consul-listen":
+            for text in "", tls, optional, shared + tls, shared + optional:
+                status, said = self.check(text, option, "0.0.0.0:1")
+                self.assertEqual((status, "[security] open = on" in said), (2, True), (option, text, said))
+            self.assertEqual(self.check("[security]\nopen = on", option, "gateway.example:1")[0], 0)
+        self.assertEqual(self.check(required, "--listen", "http://[::]:1")[0], 2)
+        for text in required, shared + required, secure + tls:
+            self.assertEqual(self.check(text, "--listen", "0.0.0.0:1")[0], 0, text)
+        self.assertEqual(self.check("", "--listen", "localhost:1,[::1]:2", "--status-listen", "0.0.0.0:3")[0], 0)
+
+    def test_a_mirror_remembers_that_it_was_secure(self):
+        secure, _ = self.secure_settings()
+        folder = self.file.with_name("mirror")
+        mirror = f"[mirror]\ndata_dir = {folder}\n[etcd]\nlisten = 127.0.0.1:0\n"
+        nobody = f"[cluster]\nendpoints = 127.0.0.1:{free_ports(1)}\n"
+
+        def run_until(text, condition):
+            self.file.write_text(nobody + text)
+            with Process(program(GATEWAY), "--config", self.file):
+                eventually(condition, "the gateway to open its directory")
+
+        run_until(secure + mirror, (folder / "secure").exists)
+        (folder / "mirror").write_text("keys of the secure cluster")
+        self.file.write_text(nobody + mirror)
+        for words in [], ["--check"]:
+            status, said = self.run_gateway("--config", self.file, *words)
+            self.assertEqual((status, "has the keys of a secure cluster" in said), (2, True), said)
+        self.assertTrue((folder / "mirror").exists())
+        run_until(mirror + "[security]\nopen = on", lambda: not any(folder.iterdir()))
 
     def test_a_port_in_use_is_reported_without_a_cluster(self):
         with socket.create_server(("127.0.0.1", 0)) as other:

@@ -14,6 +14,7 @@ class Member(Gateway):
 
     def __init__(self, cluster, number, settings="", host="127.0.0.1", **how):
         ports = f"[etcd]\nlisten = {host}:{2000 + number}\n[redis]\nlisten = {host}:{6000 + 10 * number}\n"
+        ports = "[security]\nopen = on\n" * (host == "0.0.0.0") + ports
         super().__init__(cluster, "redis", settings=f"{ports}instances = 2\n{settings}", **how)
 
     @property

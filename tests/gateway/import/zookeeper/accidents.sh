@@ -27,7 +27,7 @@ imports 8 "$SOURCE" && said '--mirror-prefix'
 headline "it says how large the cluster must be, and that is enough"
 move room 8
 keys=$(least keys) pieces=$(least pieces)
-equal "$keys" $((2 * 753)) "the keys that it needs"
+equal "$keys" $((2 * 753 + 1)) "the keys that it needs"
 has_no_keys room
 limit "$keys" "$pieces"
 has_room() { conclave import zookeeper "$SOURCE" --mirror-prefix '{a}/room/' --dry-run &> /dev/null; }
