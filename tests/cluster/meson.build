@@ -103,12 +103,16 @@ foreach page, seconds : {'rotating': 30, 'gateway-users': 6, 'first-cluster': 20
 endforeach
 test('gateway_files', find_program('gateway_files.sh'), args: meson.project_build_root(), depends: with_gateway,
   suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
+if gateway
+  test('dumps', python_test, args: [meson.project_build_root(), files('test_dumps.py')],
+    depends: [conclaved, conclave_cli, conclave_gateway, canary], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
+endif
 test('damaged_disk', python_test,
   args: [meson.project_build_root(), files('damaged_disk.py'), '--trials', '12', '--jobs', '2'],
   depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 16)
 test('tokens', python_test, args: [meson.project_build_root(), files('test_tokens.py')],
   depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
-foreach name : ['ok_to_stop', 'bootstrap', 'risks', 'backups', 'split_files', 'adoption', 'ranks']
+foreach name : ['ok_to_stop', 'bootstrap', 'start_check', 'risks', 'backups', 'split_files', 'adoption', 'ranks']
   test(name, python_test, args: [meson.project_build_root(), files('test_' + name + '.py')],
     depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
 endforeach
