@@ -3,6 +3,6 @@ name: conclave
 description: Locks, leaders and shared values, also for the clients of etcd, Redis, ZooKeeper and Consul
 type: application
 # Of the chart alone. The image decides the release of Conclave.
-version: 1.1.0
+version: 1.2.0
 # For StatefulSets whose pods are numbered from 1.
 kubeVersion: ">=1.27.0-0"

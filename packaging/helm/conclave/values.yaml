@@ -23,6 +23,8 @@ security:
   mode: cert-manager
   # The name and kind of an issuer that signs only for this cluster. Default: the chart makes one.
   issuerRef: {}
+  # The same for the gateways' listeners. It should have another CA, so that no node can pass for a gateway.
+  listenerIssuerRef: {}
   duration: 2160h
   renewBefore: 1080h
   # A ConfigMap whose ca.crt replaces that of all secrets.
@@ -32,8 +34,8 @@ nodes:
   # After the installation, change these two only together with `conclave member`.
   replicas: 3
   firstId: 1
-  # Whether nodes that all have empty volumes may found a cluster: true, false, or auto.
-  # auto: until an upgrade finds the cluster running. Tools that only render the chart need `false` for that.
+  # Whether nodes that all have empty volumes found a cluster without `conclave cluster init`, and so forget all locks
+  # and keys unasked: true, false, or auto, which is true only with durability = memory.
   bootstrap: auto
   # Sections and keys of node.ini. They replace what the chart writes, and null removes a key.
   settings: {}

@@ -115,21 +115,20 @@ refuses 'serve nobody' --set gateways.etcd=false,gateways.redis=false
 refuses trustConfigMap --set security.mode=files,security.trustConfigMap=trust
 refuses data_dir --set-json 'nodes.settings.node.data_dir="a\n[security]"'
 
-headline "the first start stays allowed until a node has been ready, and in memory for ever"
-expect 0 helm install first "$chart"
-after_upgrade() { # READY-NODES BOOTSTRAP OPTION...
-    local generation
-    generation=$(kubectl get statefulset first-conclave -o 'jsonpath={.metadata.generation}')
-    expect 0 kubectl patch statefulset first-conclave --subresource status --type merge \
-        -p "{\"status\": {\"observedGeneration\": $generation, \"replicas\": 3, \"readyReplicas\": $1}}"
-    expect 0 helm upgrade first "$chart" --no-hooks --reset-values "${@:3}"
-    equal "$(kubectl get configmap first-conclave-bootstrap -o 'jsonpath={.data.bootstrap}')" "$2" "bootstrap after $*"
-}
-after_upgrade 0 on --set nodes.maintenance=true
-after_upgrade 3 on
-after_upgrade 3 on --set nodes.settings.node.durability=memory
-after_upgrade 3 off
-after_upgrade 0 off
+headline "nothing founds a cluster, unless the values say so or it is in memory"
+bootstrap() { helm template conclave "$chart" "$@" | grep -oE 'bootstrap = \w+|"cluster","init"' | sort -u; } # OPTION...
+equal "$(bootstrap)" 'bootstrap = off' "the default"
+equal "$(bootstrap --is-upgrade)" 'bootstrap = off' "an upgrade"
+equal "$(bootstrap --set nodes.bootstrap=true)" 'bootstrap = on' "a test rig"
+equal "$(bootstrap --set nodes.settings.Node.Durability=memory)" 'bootstrap = on' "a cluster in memory"
+says 'conclave cluster init' helm install first "$chart"
+
+headline "the listeners have their own CA, and no upgrade changes it unasked"
+issuer() { kubectl get certificate "first-conclave-$1" -o 'jsonpath={.spec.issuerRef.name}'; } # SUFFIX
+equal "$(issuer listener) $(issuer node-1)" 'first-conclave-listeners first-conclave' "the issuers"
+expect 0 helm upgrade first "$chart" --no-hooks --set security.listenerIssuerRef.name=first-conclave
+ends_with 1 listenerIssuerRef helm upgrade first "$chart" --no-hooks --reset-values || die "the CA changes: $(cat said)"
+expect 0 helm upgrade first "$chart" --no-hooks --set security.listenerIssuerRef.name=first-conclave-listeners
 
 headline "both ways in which Helm applies objects can change the strategy"
 for how in true false; do

@@ -54,8 +54,10 @@ client_start() {
         apiVersion: "v1", kind: "Pod", metadata: {name: "shop"},
         spec: {restartPolicy: "Never", automountServiceAccountToken: false, terminationGracePeriodSeconds: 1,
             securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, runAsNonRoot: true, seccompProfile: {type: "RuntimeDefault"}},
-            volumes: [{name: "keys", projected: {defaultMode: 288, sources: [{secret: {name: "shop"}}]}}],
-            containers: [{name: "shop", image: "none", volumeMounts: [{name: "keys", mountPath: "/keys"}],
+            volumes: [{name: "keys", projected: {defaultMode: 288, sources: [{secret: {name: "shop"}}]}},
+                {name: "gateways", projected: {defaultMode: 288, sources: [{configMap: {name: "conclave-ca"}}]}}],
+            containers: [{name: "shop", image: "none",
+                volumeMounts: [{name: "keys", mountPath: "/keys"}, {name: "gateways", mountPath: "/gateways"}],
                 securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: ["ALL"]}},
                 env: [{name: "CONCLAVE_KEY_ACCESS", value: "group"}],
                 command: ["conclave", "-e", $endpoints, "--credentials", "/keys", "lock", "team-a/printer", "--ttl", "1m", "--",
@@ -97,6 +99,7 @@ all_stops_were_allowed() { grep -q 'preStop: 0' kubelet.log && lacks -E '^concla
 story_restarts() {
     local before
     begin
+    equal "$(kubectl exec conclave-2 -- ls /etc/conclave/keys | grep -v lost.found | xargs)" 'conclave-2 stop-check' "the keys of node 2"
     before=$(addresses node)
     follow 'Upgrade and restart'
     [ -z "$(addresses node | grep -xF "$before")" ] || die "a node has kept its address"
@@ -112,10 +115,10 @@ story_restarts() {
     headline "nodes that have all lost their volumes found a cluster only on request"
     expect 0 kubectl delete pvc -l app.kubernetes.io/component=node --wait=false
     expect 0 kubectl delete pods -l app.kubernetes.io/component=node --grace-period 1
-    eventually "the nodes to refuse" ends_with 13 'Node 3.*bootstrap = off' admin status --check
-    upgrade --set nodes.bootstrap=true
-    expect 0 kubectl delete pods -l app.kubernetes.io/component=node
-    eventually "a new cluster" quietly admin status --require-leader
+    eventually "the nodes to refuse" ends_with 13 'cluster init' admin status --check
+    expect 0 helm rollback conclave 1
+    eventually "the nodes to refuse again" ends_with 13 'cluster init' admin status --check
+    eventually "a new cluster" quietly admin cluster init
     expect 10 admin get team-a/etcd
 }
 
@@ -197,22 +200,34 @@ story_settings() {
 }
 
 story_release() {
+    local address
     mkdir images && ln -s "$OLD" images/old
     tag=old
-    follow Install "s|^chart=.*|chart=$OLD.source/packaging/helm/conclave|"
+    follow Install "s|^chart=.*|chart=$OLD.source/packaging/helm/conclave|; s/^helm install.*/& --wait/; /cluster init/d"
     follow Clients
     client_start
     chart=packaging/helm/conclave
 
     headline "the new chart, with the old image and the old values"
-    helm upgrade conclave $chart --reuse-values
+    ends_with 1 'listenerIssuerRef={"name":"conclave"}' helm upgrade conclave $chart --reuse-values || die "no refusal: $(cat said)"
+    helm upgrade conclave $chart --reuse-values --set-json 'security.listenerIssuerRef={"name":"conclave"}'
     rolled_out
 
     headline "the new image"
-    upgrade --set image.tag=new
+    admin identity set conclave://gateway mirror --quota sessions=999
+    upgrade --set image.tag=new --wait --wait-for-jobs
     rolled_out
+    says 999 admin identity list
+    says 'bootstrap = off' kubectl exec conclave-1 -- cat /etc/conclave/settings/node.ini
+
+    headline "the listeners get their own CA"
+    trust conclave-ca conclave-authority conclave-listeners-authority
+    client_works
+    upgrade --set security.listenerIssuerRef.name=conclave-listeners
+    for address in $(addresses gateway); do
+        eventually "the gateway at $address" shows_listener_of conclave-listeners-authority "$address"
+    done
     client_stop
-    says founded.ini kubectl exec conclave-1 -- cat /proc/1/cmdline
 }
 
 # After an upgrade, the StatefulSet replaces pod 3. Here the command misses that pod, which is back before pod 1 has gone.
@@ -264,14 +279,14 @@ with_reload() { # COMMAND...
     "$@"
     eventually "all nodes to read their new files" have_reloaded $((count + 3))
 }
-trust() { # SECRET...
+trust() { # CONFIGMAP SECRET...
     local secret
-    kubectl create configmap trust --from-file ca.crt=<(for secret; do authority_of "$secret"; done) --dry-run=client -o json |
-        kubectl apply --server-side -f -
+    kubectl create configmap "$1" --from-file ca.crt=<(for secret in "${@:2}"; do authority_of "$secret"; done) --dry-run=client -o json |
+        kubectl apply --server-side --force-conflicts -f -
 }
 has_new_authority() { cmp -s <(authority_of "$1") <(authority_of next); }
-shows_new_listener() { # POD
-    openssl s_client -connect "$1:2379" -CAfile <(authority_of next) < /dev/null 2>&1 | grep -q 'Verification: OK'
+shows_listener_of() { # SECRET POD
+    openssl s_client -connect "$2:2379" -CAfile <(authority_of "$1") < /dev/null 2>&1 | grep -q 'Verification: OK'
 }
 
 story_keys() {
@@ -290,13 +305,14 @@ story_keys() {
 {"apiVersion": "cert-manager.io/v1", "kind": "Issuer", "metadata": {"name": "next"}, "spec": {"ca": {"secretName": "next"}}}
 END
     eventually "the new authority" quietly kubectl get secret next
-    trust conclave-authority next
+    trust trust conclave-authority next
     upgrade --set security.trustConfigMap=trust --wait
     rolled_out
-    with_reload upgrade --set security.issuerRef.name=next
+    with_reload upgrade --set security.issuerRef.name=next,security.listenerIssuerRef.name=next
     eventually "the last certificate" has_new_authority conclave-listener
-    for address in $(addresses gateway); do eventually "the gateway at $address" shows_new_listener "$address"; done
-    with_reload trust next
+    for address in $(addresses gateway); do eventually "the gateway at $address" shows_listener_of next "$address"; done
+    with_reload trust trust next
+    trust conclave-ca next
     expect 0 kubectl patch certificate shop --type merge -p '{"spec": {"issuerRef": {"name": "next"}}}'
     eventually "the client's certificate" has_new_authority shop
     client_start
@@ -317,7 +333,7 @@ story_other_modes() {
 
     headline "an open cluster with one node and two groups"
     # shellcheck disable=SC2154 # the page sets it
-    helm install open "$chart" --wait --set security.mode=open,ipv6=true,nodes.replicas=1,nodes.settings.cluster.groups=2 \
+    helm install open "$chart" --wait --set nodes.bootstrap=true,security.mode=open,ipv6=true,nodes.replicas=1,nodes.settings.cluster.groups=2 \
         --set gateways.replicas=1,gateways.storage.size=1Gi,gateways.settings.redis.instances=3,'admin.commands={put {etcd\}/a 1}' --wait-for-jobs
     [ "$(kubectl exec deploy/open-conclave-admin -- etcdctl --endpoints open-conclave:2379 get a --print-value-only)" = 1 ] || die "no key"
     [ "$(kubectl exec deploy/open-conclave-admin -- redis-cli -h open-conclave -p 6381 PING)" = PONG ] || die "no third instance"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The chart's scripts do not take refused credentials for a yes. A stub stands in for `conclave`.
+# The chart's scripts do not take refused credentials for a yes, delete no backup of another cluster, and pass on
+# only a pod's own keys. A stub stands in for `conclave`.
 set -eu
 files=$(dirname "$0")/../../../packaging/helm/conclave/files
 stubs=$(mktemp -d)
@@ -21,3 +22,19 @@ check 0 0 "" before_stop.sh 600 1 db default cluster.local
 check 8 1 "" before_stop.sh 600 1 db default cluster.local
 check 0 0 "" check_cluster.sh 1 "" 3
 check 8 1 "refuse the administrator's credentials" check_cluster.sh 1 "" 3
+
+cat > "$stubs/conclave" << 'END'
+#!/bin/sh
+if [ "$2" = save ]; then echo ' uid=2' > "$3"; else cat "$3"; fi
+END
+mkdir "$stubs/backups"
+for backup in 1:1 2:2 3:2; do echo " uid=${backup#*:}" > "$stubs/backups/0${backup%:*}Z.backup"; done
+sh "$files/backup.sh" "$stubs/backups" 2
+[ "$(cd "$stubs/backups" && echo 0*)" = '01Z.backup 03Z.backup' ]
+
+mkdir -p "$stubs"/{own,all/node-1,all/node-2}
+for version in old new; do
+    echo $version | tee "$stubs"/all/node-{1,2}/tls.key > /dev/null
+    sh "$files/copy_keys.sh" once "$stubs/all" "$stubs/own"
+    [ "$(cat "$stubs/own/node-1/tls.key") $(find "$stubs/own" -type f | wc -l)" = "$version 1" ]
+done

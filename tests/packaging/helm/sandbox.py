@@ -2,6 +2,7 @@
 
 The image is this machine's /usr, with the programs of the build. Names come only from /etc/hosts.
 """
+import copy
 import itertools
 import os
 import shlex
@@ -36,6 +37,7 @@ class Sandbox:
         self.name, self.security, self.build, self.number = name, security, build, next(numbers)
         self.address, self.folder = f"{PODS}.{self.number}", Path(f"pods/{self.number}").absolute()
         self.root, self.shown, self.hosts, self.process = self.folder / "root", {}, None, None
+        self.entrance = Path("exec", name)  # a program that runs its arguments in the container
         for folder in "etc", "usr", "proc", "dev", "sys", "build":
             (self.root / folder).mkdir(parents=True)
         for link in "bin", "lib", "lib64":
@@ -105,10 +107,11 @@ class Sandbox:
         enter = f'exec nsenter -t "$(pgrep -P {self.process.pid})" -m -u -n -p -r -w {shlex.join(user)} "$@"'
         replace(self.entrance, f"#!/bin/sh\n{enter}\n", 0o755)
 
-    @property
-    def entrance(self):
-        """A program that runs its arguments in the container."""
-        return Path("exec", self.name)
+    def for_sidecar(self):
+        """The same network and files, for another container."""
+        other = copy.copy(self)
+        other.process, other.entrance = None, self.folder / "sidecar"
+        return other
 
     def runs(self):
         return self.process is not None and self.process.poll() is None

@@ -34,5 +34,8 @@ done
 if [ -e gateway.ini ]; then
     POD_NAME=$prefix-gateway-1 conclave-gateway --config gateway.ini --check > /dev/null || status=1
 fi
+if [ $status != 0 ] && grep -qx 'open = on' node.ini && conclaved --version | grep -q ' 0\.8\.'; then
+    echo "With security.mode=open, this chart needs an image of 0.9.0 or later. Set image.tag in the same upgrade."
+fi
 [ $status = 0 ] || echo "Nothing was changed. Correct nodes.settings or gateways.settings, and try again."
 exit $status

@@ -15,24 +15,22 @@
 {{- hasKey $container "readinessProbe" | ternary (dig "status" "readyReplicas" 0 .) 0 -}}
 {{- end }}
 
-{{/*
-"on" while nodes with empty volumes may found a cluster. A ready node proves that this has happened.
-With durability = memory, it must happen again whenever all nodes have stopped.
-*/}}
-{{- define "conclave.bootstrap" -}}
-{{- $name := include "conclave.name" . }}{{ $wanted := dig "bootstrap" "auto" .Values.nodes | toString -}}
-{{- if ne $wanted "auto" }}{{ eq $wanted "true" | ternary "on" "off" }}
-{{- else if include "conclave.setting" (list (include "conclave.nodeIni" .) "node" "durability") | lower | eq "memory" }}on
-{{- else if lookup "v1" "ConfigMap" .Release.Namespace (print $name "-bootstrap") | dig "data" "bootstrap" "" | eq "off" }}off
-{{- else }}
-{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
-{{- if and .Release.IsUpgrade (include "conclave.readyNodes" $live | int) (not (include "conclave.rollsOut" $live)) }}off{{ else }}on{{ end -}}
-{{- end -}}
+{{/* (list $ HOW): a container that copies the pod's own keys from all keys, `once` or in order to `follow` them. */}}
+{{- define "conclave.keyCopier" -}}
+{{- $small := dict "cpu" "50m" "memory" "32M" -}}
+- name: keys-{{ last . }}
+  {{- include "conclave.container" (list (first .) (dict "resources" (dict "requests" $small "limits" $small))) | nindent 2 }}
+  command: {{ include "conclave.script" (list (first .) "copy_keys.sh" (last .) "/etc/conclave/all-keys" "/etc/conclave/keys") }}
+  env:
+    - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  volumeMounts:
+    - {name: keys, mountPath: /etc/conclave/all-keys, readOnly: true}
+    - {name: own-keys, mountPath: /etc/conclave/keys}
 {{- end }}
 
 {{- define "conclave.nodePod" -}}
 {{- $name := include "conclave.name" . -}}
-{{- $files := dict "node.ini" (include "conclave.nodeIni" .) "founded.ini" (include "conclave.foundedIni" .) -}}
+{{- $files := dict "node.ini" (include "conclave.nodeIni" .) }}{{ $isSecure := ne .Values.security.mode "open" -}}
 {{- $folders := dict }}{{ $variables := "" }}{{ $wait := 0 -}}
 {{- range include "conclave.nodeIds" . | splitList " " }}
 {{- $_ := set $folders (print $name "-" .) (print "node-" .) }}
@@ -42,20 +40,23 @@ With durability = memory, it must happen again whenever all nodes have stopped.
 {{- $variables = include "conclave.clientVariables" (list . "stop-check" (include "conclave.endpoints" .)) }}
 {{- $wait = include "conclave.stopWait" . | int }}
 {{- end -}}
-{{- $variables = printf "%s\n- {name: BOOTSTRAP, valueFrom: {configMapKeyRef: {name: %s-bootstrap, key: bootstrap, optional: true}}}" $variables $name -}}
 {{ include "conclave.pod" (list . "node" .Values.nodes $files) }}
   terminationGracePeriodSeconds: {{ ternary 1 (add 30 $wait) .Values.nodes.maintenance }}
+  {{- if $isSecure }}
+  initContainers:
+    {{- include "conclave.keyCopier" (list . "once") | nindent 4 }}
+  {{- end }}
   containers:
     - name: node
       {{- include "conclave.container" (list . (include "conclave.withMemory" (list . "nodes") | fromJson)) | nindent 6 }}
-      {{- include "conclave.server" (list . $variables) | nindent 6 }}
+      {{- include "conclave.server" (list . "own-keys" $variables) | nindent 6 }}
       ports:
         - {name: conclave, containerPort: 7100, protocol: UDP}
         - {name: status, containerPort: 7100, protocol: TCP}
       {{- if .Values.nodes.maintenance }}
       command: [sleep, infinity]
       {{- else }}
-      command: {{ include "conclave.script" (list . "start_node.sh") }}
+      command: [conclaved, --config, /etc/conclave/settings/node.ini]
       {{- include "conclave.probes" . | nindent 6 }}
       {{- end }}
       {{- if $wait }}
@@ -65,7 +66,13 @@ With durability = memory, it must happen again whenever all nodes have stopped.
           exec:
             command: {{ include "conclave.script" (concat (list . "before_stop.sh") $arguments) }}
       {{- end }}
+    {{- if $isSecure }}
+    {{- include "conclave.keyCopier" (list . "follow") | nindent 4 }}
+    {{- end }}
   volumes:
+    {{- if $isSecure }}
+    - {name: own-keys, emptyDir: {medium: Memory}}
+    {{- end }}
     {{- include "conclave.settingsVolume" $files | nindent 4 }}
     {{- include "conclave.keys" (list . $folders (list "node.pem")) | nindent 4 }}
 {{- end }}

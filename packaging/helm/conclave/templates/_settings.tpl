@@ -39,7 +39,9 @@ node: {id: "${POD_NAME}", data_dir: /var/lib/conclave/data}
 status: {listen: "{{ include "conclave.wildcard" . }}:7100"}
 limits: {history: 64MiB}
 wal: {submit: worker}
-{{- if ne .Values.security.mode "open" }}
+{{- if eq .Values.security.mode "open" }}
+security: {open: "on"}
+{{- else }}
 security:
   credentials: /etc/conclave/keys/${POD_NAME}{{ if eq .Values.security.mode "files" }}/node.pem{{ end }}
   pre_shared: "off"
@@ -48,14 +50,16 @@ security:
 {{- end }}
 {{- end }}
 
+{{/*
+Nothing that the chart renders founds a cluster, because a rollback or a second installation would repeat it. But a
+cluster in memory must begin anew whenever all its nodes have stopped.
+*/}}
 {{- define "conclave.nodeIni" -}}
-{{- include "conclave.ini" (list (include "conclave.nodeDefaults" . | fromYaml) .Values.nodes.settings) | trim -}}
-{{- end }}
-
-{{/* The same, for a cluster that has had its first start. */}}
-{{- define "conclave.foundedIni" -}}
-{{- $defaults := include "conclave.nodeDefaults" . | fromYaml }}{{ $_ := set $defaults.cluster "bootstrap" "off" -}}
-{{- include "conclave.ini" (list $defaults .Values.nodes.settings) | trim -}}
+{{- $all := include "conclave.nodeDefaults" . | fromYaml }}{{ $wanted := dig "bootstrap" "auto" .Values.nodes | toString -}}
+{{- $given := include "conclave.ini" (list dict .Values.nodes.settings) -}}
+{{- $inMemory := include "conclave.setting" (list $given "node" "durability") | lower | eq "memory" -}}
+{{- $_ := set $all.cluster "bootstrap" (or (eq $wanted "true") (and (eq $wanted "auto") $inMemory)) -}}
+{{- include "conclave.ini" (list $all .Values.nodes.settings) | trim -}}
 {{- end }}
 
 {{/* (list INI SECTION KEY): the value in a file that conclave.ini has made, or nothing. */}}
@@ -89,7 +93,9 @@ tls:
   certificate: /etc/conclave/keys/gateway/listener.pem
   key: /etc/conclave/keys/gateway/listener.pem
   client_authority: /etc/conclave/keys/gateway/clients.crt
-{{- else if ne $mode "open" }}
+{{- else if eq $mode "open" }}
+security: {open: "on"}
+{{- else }}
 security: {credentials: /etc/conclave/keys/gateway}
 tls:
   certificate: /etc/conclave/keys/listener/tls.crt

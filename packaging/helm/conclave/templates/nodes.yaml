@@ -2,13 +2,6 @@
 {{- $selector := include "conclave.selector" (list . "node") }}
 {{- $pod := include "conclave.nodePod" . -}}
 apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- include "conclave.metadata" (list . "node" "-bootstrap") | nindent 2 }}
-data:
-  bootstrap: {{ include "conclave.bootstrap" . | quote }}
----
-apiVersion: v1
 kind: Service
 metadata:
   {{- include "conclave.metadata" (list . "node" "-nodes") | nindent 2 }}
