@@ -9,11 +9,12 @@ if [ "$2" = bft ]; then export CLUSTER_BFT=1; else CLUSTER_NODES=1; fi
 upgrade_prepare "$1" tests/cluster/canary
 mapfile -t nodes < <(seq "$CLUSTER_NODES")
 backup=$CLUSTER_DIR/backup
+choices=(--lock-delay 0s --keep-credentials)
 brancher() { in_net "$NEW/tests/formats/brancher" "$@"; }
 restore() {
     cluster_stop "${nodes[@]}"
     rm -r "$CLUSTER_DIR"/data?
-    expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini"
+    expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" "${choices[@]}"
     cluster_start "${nodes[@]}"
 }
 
@@ -29,7 +30,7 @@ if [ "$2" = raft ]; then
     put_many 1000 1000
     expect 0 conclave snapshot save "$backup"
     sed 's|/data1|/elsewhere|' "$CLUSTER_DIR/node1.ini" > "$CLUSTER_DIR/elsewhere.ini"
-    ends_with 0 'upgrade hold' conclave snapshot restore "$backup" --config "$CLUSTER_DIR/elsewhere.ini" ||
+    ends_with 0 'upgrade hold' conclave snapshot restore "$backup" --config "$CLUSTER_DIR/elsewhere.ini" "${choices[@]}" ||
         die "a restore ends the hold without a word: $(cat "$CLUSTER_DIR/said")"
     expect 0 conclave upgrade confirm
 fi
@@ -82,6 +83,6 @@ with open(sys.argv[1], "r+b") as file:
     file.write(header + struct.pack("<Q", crc ^ 2**64 - 1))
 PYTHON
 ends_with 0 'later release.*not loaded' conclave snapshot inspect "$backup" || die "$(cat "$CLUSTER_DIR/said")"
-ends_with 1 'later release.*Nothing was restored' conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" ||
-    die "$(cat "$CLUSTER_DIR/said")"
+ends_with 1 'later release.*Nothing was restored' conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" \
+    "${choices[@]}" || die "$(cat "$CLUSTER_DIR/said")"
 cluster_test_end

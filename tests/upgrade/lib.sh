@@ -26,7 +26,7 @@ levels() { conclave status -w json | jq -c '[.nodes[].level]'; }
 put_many() {
     local number
     for number in $(seq "$1"); do printf 'put many/%d %d-%0400d\n' $((number % $2)) "$number" "$number"; done |
-        old_conclave shell > "$CLUSTER_DIR/puts"
+        old_conclave shell --fail-at-end > "$CLUSTER_DIR/puts"
     [ "$(wc -l < "$CLUSTER_DIR/puts")" = "$1" ] || die "only $(wc -l < "$CLUSTER_DIR/puts") of $1 writes were acknowledged"
 }
 
@@ -43,7 +43,7 @@ lead() { eventually "node $1 to lead" ends_with 0 '' old_conclave member lead "$
 # Runs every kind of command that changes the state.
 many_operations() { # BUILD-OF-CLIENT WORD, which is part of all names
     sed "s/WORD/$2/g" tests/upgrade/operations.txt |
-        BIN=$1 conclave shell > "$CLUSTER_DIR/operations.$2" 2>&1 || true
+        BIN=$1 conclave shell --fail-at-end > "$CLUSTER_DIR/operations.$2" 2>&1 || true
     grep -q "^end of $2" "$CLUSTER_DIR/operations.$2" || {
         cat "$CLUSTER_DIR/operations.$2" >&2
         die "the client did not finish its operations"

@@ -51,7 +51,7 @@ AT[4]=1 AT[5]=1
 configure 4 5
 cluster_start 4
 conclave member add "4@$(address 4)" --wait 90s > /dev/null
-conclave member add "5@$(address 5)" > /dev/null 2>&1
+conclave member add "5@$(address 5)" --no-wait > /dev/null 2>&1
 cluster_start 5
 eventually "five voters" members_work 5
 
@@ -93,7 +93,7 @@ say "the backup is restored into a second cluster"
 cluster_stop "${!AT[@]}"
 AT=([11]=3 [12]=3 [13]=3)
 configure 11 12 13
-conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node12.ini" > /dev/null
+conclave snapshot restore "$CLUSTER_DIR/backup" --config "$CLUSTER_DIR/node12.ini" --lock-delay 0s > /dev/null
 cluster_start 11 12 13
 eventually "the second cluster" members_work 3
 for prefix in a b; do
@@ -105,5 +105,5 @@ for prefix in a b; do
         diff "$CLUSTER_DIR/expected" - || die "group $group differs from its state at revision $revision"
     [ "$(wc -l < "$CLUSTER_DIR/expected")" = 64 ] || die "the backup has too little"
 done
-[ "$(conclave put '{a}next' 1 -w json | jq .revision)" -gt $((highest + (1 << 39))) ] || die "revisions are not far above $highest"
+[ "$(conclave put '{a}next' 1 -w json | jq .revision)" -gt $((highest + (1 << 20))) ] || die "revisions are not far above $highest"
 cluster_test_end

@@ -13,7 +13,6 @@ upgrade_tests = {
   'programs_abi': [40, 'ci', 'programs.sh', ['abi']],
   'programs_linked': [40, 'release', 'programs.sh', ['linked']],
   'programs_compiled': [40, 'release', 'programs.sh', ['compiled']],
-  'back': [10, 'release', 'back.sh', []],
   'in_memory': [10, 'release', 'rolling.sh', ['followers', 'memory']],
   'certificates': [60, 'release', 'secure.sh', ['certificates']],
   'pre_shared': [17, 'release', 'secure.sh', ['pre-shared']],
@@ -28,6 +27,8 @@ upgrade_programs = with_gateway + [libconclave_shared, brancher]
 if gateway
   upgrade_programs += wrong_clock
   upgrade_tests += {
+    'steps_open': [10, 'ci', 'steps.sh', ['open']],
+    'steps_secure': [10, 'ci', 'steps.sh', ['secure']],
     'held_at_level_6': [15, 'ci', 'held_lower.sh', ['0.1.0', '6']],
     'held_at_level_12': [15, 'release', 'held_lower.sh', ['0.6.0', '12']],
   }

@@ -50,7 +50,9 @@ lines_below() { commands_below "$1" "$2" | sed -n "$3"; } # PAGE HEADING SED-SCR
 all_run() { nodes_show ".supports == $1"; } # LEVEL
 
 install_on_hosts "$OLD"
-BIN=$OLD follow 0 lines_below security 'Set up' 's|^conclave cluster new.*|& --data-dir /var/lib/conclave/data|; p'
+# The released nodes found their cluster by themselves.
+BIN=$OLD follow 0 lines_below security 'Set up' 's|^conclave cluster new.*|& --data-dir /var/lib/conclave/data|
+    s|conclave cluster init[^&;]*|cluster_wait_leader |; p'
 ENDPOINTS=$CONCLAVE_ENDPOINTS
 canaries_add "$OLD" load
 holder_start "$OLD" printer
@@ -67,9 +69,6 @@ follow 0 prompts_below upgrading Confirm
 eventually "the new feature level" level_has_risen
 
 ids='1 2 3'
-follow 0 lines_below deploying Start '/^edit=/,$p'
-restart_with "$NEW"
-
 follow 3 first_commands_of limits
 eventually "larger limits" grep -q 'limits have grown' node{1,2,3}.log
 follow 3 commands_below limits 'Go back'

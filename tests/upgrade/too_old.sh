@@ -4,6 +4,7 @@
 #
 #   UPGRADE_FROM=9ae3a60e4fcf tests/upgrade/too_old.sh BUILD open|secure|bft
 # shellcheck disable=SC2034 # for cluster_init
+CLUSTER_BEFORE_0_8=1
 case $2 in
 open) CLUSTER_GROUPS=2 ;;
 bft) export CLUSTER_BFT=1 ;;
