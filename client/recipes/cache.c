@@ -1,5 +1,5 @@
-// A cache under kept locks. A value is valid for the token under which it was read: each write
-// needs the exclusive lock, so the next reader gets a new token.
+// A cache under kept locks. A value is valid for the token under which it was read, if the grant was
+// marked before (WIRE_OP_CACHE): the key then does not change until the grant has gone back.
 #include "blocking.h"
 
 static enum conclave_status acquire(const struct conclave_cache *cache,
@@ -14,9 +14,30 @@ static void release_at_once(void *grant) {
     (void)conclave_grant_release_start(grant, NULL, NULL);
 }
 
+// CONCLAVE_WOULD_BLOCK: the key may be read, but not cached. A writer waits, the grant has just
+// ended, or the cluster's feature level is too low.
+static enum conclave_status mark(const struct conclave_cache *cache,
+                                 const struct conclave_grant *grant) {
+    const struct engine_call call = {.op = WIRE_OP_CACHE,
+                                     .name = cache->name,
+                                     .name_length = (uint8_t)strlen(cache->name),
+                                     .lease = cache->lease,
+                                     .token = grant->token};
+    // The program may have kept this lock exclusively. Its next write must not get the same token.
+    if (conclave_grant_downgrade_start(grant, NULL, NULL) != CONCLAVE_OK)
+        return CONCLAVE_WOULD_BLOCK;
+    enum wire_status_code status = blocking_request(cache->handle, &call, NULL, 0).status;
+    if (status == WIRE_UNKNOWN) return CONCLAVE_TIMEOUT; // the caller has changed nothing
+    bool is_refused = status == WIRE_BAD_REQUEST || status == WIRE_NOT_HOLDER ||
+                      status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED;
+    return is_refused ? CONCLAVE_WOULD_BLOCK : (enum conclave_status)status;
+}
+
 // The struct has no room for a large value.
 static enum conclave_status load(struct conclave_cache *cache, const struct conclave_grant *grant) {
     const struct conclave_entry missing = {.value = ""}, *found;
+    enum conclave_status marked = mark(cache, grant);
+    if (marked != CONCLAVE_OK && marked != CONCLAVE_WOULD_BLOCK) return marked;
     enum conclave_status status = conclave_key_get(cache->handle, cache->name, strlen(cache->name),
                                                    CONCLAVE_READ_NO_LARGE, &found);
     if (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND) return status;
@@ -25,9 +46,7 @@ static enum conclave_status load(struct conclave_cache *cache, const struct conc
         conclave_free(found);
         return CONCLAVE_TOO_LARGE;
     }
-    // The program may have kept this lock exclusively. Its next write must not get the same token.
-    status = conclave_grant_downgrade_start(grant, NULL, NULL);
-    cache->token = status == CONCLAVE_OK ? grant->token : 0;
+    cache->token = marked == CONCLAVE_OK ? grant->token : 0;
     cache->revision = key->modified;
     cache->value_length = key->value_length;
     memcpy(cache->value, key->value, key->value_length + 1u);
@@ -55,7 +74,8 @@ enum conclave_status conclave_cache_get(struct conclave_cache *cache, uint64_t w
                                                          : status;
 }
 
-// The write is fenced, so a delayed one can't change the key behind the next readers.
+// The exclusive lock also empties the caches of release 0.8.0, which mark nothing. The write is
+// fenced, so a delayed one can't change the key behind them.
 static enum conclave_status write_key(const struct conclave_cache *cache,
                                       const struct conclave_grant *grant, const void *value,
                                       uint32_t value_length) {

@@ -3,6 +3,8 @@ import asyncio
 import contextlib
 import functools
 import os
+import signal
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -20,6 +22,67 @@ class Cache(unittest.IsolatedAsyncioTestCase):
         self.client = self.enterContext(conclave.Client())
         self.tasks = self.enterContext(contextlib.closing(conclave.aio.Client()))
         self.client.put_cached(self.name, "old")
+
+    def test_every_change_reaches_the_caches_before_it_is_acknowledged(self):
+        with conclave.Client() as writer:
+            lease = int(cluster.conclave("lease", "grant", "1m"))
+            for change, value in (
+                (lambda: cluster.conclave("put", self.name, "1"), b"1"),
+                (lambda: writer.add(self.name, 1), b"2"),
+                (lambda: self.client.put(self.name, "own"), b"own"),
+                (lambda: writer.put(self.name, b"x" * 5000), b"x" * 5000),
+                (lambda: cluster.conclave("del", "--prefix", self.name), None),
+                (lambda: writer.put(self.name, "bound", lease=lease), b"bound"),
+                (lambda: cluster.conclave("lease", "revoke", str(lease)), None),
+            ):
+                self.client.get_cached(self.name)
+                change()
+                key = self.client.get_cached(self.name)
+                self.assertEqual(key and key.value, value)
+
+    def test_a_key_expires_in_the_caches_too(self):
+        self.client.put(self.name, "short", ttl=0.3)
+        self.client.get_cached(self.name)
+        eventually(lambda: self.client.get(self.name) is None)
+        self.assertIsNone(self.client.get_cached(self.name))
+
+    def test_busy_readers_starve_no_writer(self):
+        def read():
+            with conclave.Client() as reader:
+                while (least := written) is not None:
+                    self.assertGreaterEqual(int(reader.get_cached(self.name).value), least)
+                    time.sleep(0)
+
+        self.client.put(self.name, str(written := 0))
+        with ThreadPoolExecutor(3) as pool:
+            readers = [pool.submit(read) for _ in range(3)]
+            try:
+                for number in range(1, 20):
+                    self.client.put(self.name, str(number))
+                    written = number
+            finally:
+                written = None
+        self.assertEqual([reader.result() for reader in readers], [None] * 3)
+
+    async def test_many_writes_of_a_client_do_not_hold_up_the_release_of_its_cache(self):
+        await self.tasks.get_cached(self.name, ttl=600)
+        await asyncio.gather(*(self.tasks.put(self.name, "new") for _ in range(200)))
+        self.assertEqual((await self.tasks.get_cached(self.name, ttl=600)).value, b"new")
+
+    def test_a_crashed_cache_delays_writes_for_its_ttl_and_no_reads(self):
+        if (child := os.fork()) == 0:
+            try:
+                self.client.get_cached(self.name, ttl=2)
+            finally:
+                os.kill(os.getpid(), signal.SIGKILL)
+        os.waitpid(child, 0)
+        with conclave.Client(timeout=0.2) as hasty:
+            self.assertRaisesRegex(conclave.UnknownOutcome, "caches the key", hasty.put, self.name, "new")
+        writer = threading.Thread(target=self.client.put, args=(self.name, "new"))
+        writer.start()
+        self.assertEqual(self.client.get_cached(self.name).value, b"old")
+        writer.join()
+        self.assertEqual(self.client.get_cached(self.name).value, b"new")
 
     def test_a_silent_cluster_is_reported_with_the_time_that_was_passed(self):
         with paused(cluster):

@@ -1,4 +1,5 @@
-"""The cache of keys under kept locks. A value is valid for the token of the kept lock under which it was read.
+"""The cache of keys under kept locks. A value is valid for the token of the kept lock under which it was read,
+if the grant was marked before: the cluster then changes the key only after the grant has gone back.
 
 A hit is served on the caller's thread. Everything else takes one of a limited number of permits. The readers of a key
 share one permit, and so do its writers, so a key that is blocked does not stop the others.
@@ -7,6 +8,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import ctypes
 import functools
 import itertools
 import math
@@ -16,13 +18,14 @@ from typing import AsyncIterator, Callable, NamedTuple
 
 from . import _native, _reading, _transactions, txn
 from ._connection import WAITS_MAX, Link
-from ._errors import Busy, Error
+from ._errors import Busy, Error, Unavailable, UnknownOutcome
 from ._grants import Terms, Token
 from ._kept import KeptGrant
 from ._semaphore import Semaphore
 from ._values import Key, Value, deadline_of, encode_text, to_ms
 from ._worker import Task, until, worker
 
+OP_CACHE = 28
 CACHED_MAX = 2048  # keys. The library has room for many more locks
 # A task or green thread that only has hits would never let the others run. So it asks the worker now and then.
 is_time_to_yield = itertools.cycle([False] * 127 + [True]).__next__
@@ -37,6 +40,10 @@ class Entry(NamedTuple):
 
 
 Outcome = tuple[Key | None, bool]  # of a read: the key, and whether the lock was held until its end
+
+
+class _NotCacheable(Exception):
+    """A writer waits, the grant has just ended, or the cluster's feature level is too low."""
 
 
 class _Read(Task[Outcome]):
@@ -104,15 +111,31 @@ def _left(wait: float | None, deadline: float | None) -> float | None:
     return max(min(deadline - time.monotonic(), wait), 0.001) if wait and deadline else wait
 
 
+async def _mark(link: Link, token: Token) -> None:
+    grant = token._grant
+    request = _native.Request(
+        operation=OP_CACHE, name=grant.name, name_length=len(grant.name), lease=grant.number, version=int(token)
+    )
+    try:
+        await grant.downgrade()  # the program may have kept the lock exclusively. Its next write needs a new token
+        await link.request(_native.call, grant.group, ctypes.byref(request), reads=True)
+    except (Unavailable, UnknownOutcome):
+        raise Unavailable(link.explained("No answer came in time.", grant.group), "timeout") from None
+    except Error as error:
+        if error.status == "denied":
+            raise
+        raise _NotCacheable from error
+
+
 async def _read(link: Link, name: str, wait: float | None, deadline: float | None, ttl: float) -> Outcome:
     entries = _Cache.of(link, name, ttl).entries
     async with _locked(link, name, _native.SHARED, wait, deadline, ttl) as token:
         grant, lease, entry = token._grant, token._grant.number, entries.get(name)
         if entry and (entry.lease, entry.token) == (lease, token):
             return entry.key, token.held
+        await _mark(link, token)
         key = await _reading.get(link, name)
         with contextlib.suppress(Error):
-            await grant.downgrade()  # the program may have kept the lock exclusively. Its next write needs a new token
             entries[name] = Entry(key, ttl, lease, int(token), link.kept_token(grant.group, grant.name, lease))
             entries.move_to_end(name)
         if len(entries) > CACHED_MAX:
@@ -139,6 +162,14 @@ async def _share_read(link: Link, name: str, ttl: float, deadline: float | None)
 
 
 async def get_cached(link: Link, name: str, wait: float | None, ttl: float) -> Key | None:
+    try:
+        return await _get_through_cache(link, name, wait, ttl)
+    except _NotCacheable:
+        pass  # each reader asks for itself: the answer to another one's question may be older than its call
+    return await _reading.get(link, name)
+
+
+async def _get_through_cache(link: Link, name: str, wait: float | None, ttl: float) -> Key | None:
     deadline = deadline_of("wait", wait)
     while not (entry := look_up(link, name, wait, ttl)):
         # When the time is over, a try of its own tells a lock that is not free from a cluster that is silent.

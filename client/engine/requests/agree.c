@@ -119,6 +119,8 @@ static bool decide(const struct ballot *ballot, uint32_t newest, const struct wi
                                             request->sequence,
                                             request->op,
                                             WIRE_BUSY};
+        if (count_equal(ballot, newest) >= ballot->weak_quorum)
+            agreed->reply.detail = reply->detail;
         return true;
     }
     if (reply->op == WIRE_OP_PROVE && reply->status == WIRE_OK)

@@ -41,8 +41,8 @@ static const char *full_table(uint16_t table) {
     case WIRE_TABLE_PRINCIPAL:
         return "The cluster has reached its limit of roles and identities: remove some.";
     case WIRE_TABLE_REVOCATION:
-        return "The cluster has reached its limit of revocations: remove the identity. If this was "
-               "a fingerprint, you can also revoke the whole name.";
+        return "The cluster has reached its limit of revocations: take all roles from the "
+               "identity instead. If this was a fingerprint, you can also revoke the whole name.";
     default:
         return table >= WIRE_TABLE_QUOTA && table < WIRE_TABLE_QUOTA + WIRE_QUOTA_REQUESTS
                    ? quotas[table - WIRE_TABLE_QUOTA]
@@ -98,6 +98,10 @@ const char *problem_sentence(const struct engine_requests *requests) {
         [TROUBLE_TOO_OLD] = PROBLEM_TOO_OLD,
         [TROUBLE_GROUP] = "The cluster has fewer groups than requested: use a lower number.",
     };
+    if (requests->trouble == TROUBLE_BUSY && requests->detail == WIRE_BUSY_CACHED &&
+        requests->cluster != 0)
+        return "A client caches the key and does not answer, so changes wait until its lease ends: "
+               "try again, or use a longer timeout. 'conclave holders KEY' shows that client.";
     if (requests->trouble == TROUBLE_BUSY && requests_agree(requests))
         return "The nodes are overloaded or not ready, or this identity has reached its quota of "
                "requests: see 'conclave status --check'.";

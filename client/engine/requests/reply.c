@@ -38,13 +38,16 @@ static void on_not_leader(struct engine_requests *requests, struct engine_reques
     retry_refused(requests, request, pause_ns < longest_ns ? pause_ns : longest_ns);
 }
 
-static void on_busy(struct engine_requests *requests, struct engine_request *request) {
+static void on_busy(struct engine_requests *requests, struct engine_request *request,
+                    uint16_t detail) {
     requests_count(requests, ENGINE_COUNT_BUSY);
     requests->trouble = TROUBLE_BUSY;
+    requests->detail = detail;
     request->was_busy = true;
+    request->meets_caches = detail == WIRE_BUSY_CACHED;
     uint64_t wait_ns = (requests->now_ns - max_u64(request->first_sent_ns, request->moved_ns)) / 4;
     if (wait_ns < BUSY_NS) wait_ns = BUSY_NS;
-    if (wait_ns > BUSY_NS_MAX) wait_ns = BUSY_NS_MAX;
+    wait_ns = min_u64(wait_ns, request->meets_caches ? CACHED_NS_MAX : BUSY_NS_MAX);
     retry_refused(requests, request, requests_jitter(requests, wait_ns));
 }
 
@@ -199,7 +202,7 @@ OUT_OF_LINE static void take_reply(struct engine_requests *requests, struct engi
     }
     round_trip_measure(requests, request);
     if (reply->status == WIRE_BUSY)
-        on_busy(requests, request);
+        on_busy(requests, request, reply->detail);
     else if (wire_op_is_local(reply->op) || note_leader(requests, request, from))
         take_answer(requests, request, reply);
 }

@@ -11,7 +11,8 @@
 //                separate queues, because the leader has separate limits for them.
 //
 // A new leader gets all requests at once. Renewals of leases are never held back. Neither are the
-// requests of the first session and spare calls, which are few.
+// requests of the first session and spare calls, which are few. Nor are changes that wait for
+// caches: the requests behind them might include the release of such a cache.
 #include "private.h"
 
 #define PROBES_MAX 16u
@@ -26,7 +27,7 @@ static bool retry_take_turn(struct engine_requests *requests, struct engine_requ
     if (request->wire.op == WIRE_OP_SESSION_OPEN &&
         !(request->wire.sequence & WIRE_SESSION_OPTIONAL))
         return true;
-    if (request_renews(request) || request->spare) return true;
+    if (request_renews(request) || request->spare || request->meets_caches) return true;
     if (!request->probe.list && requests->retry.probes.count < PROBES_MAX)
         list_append(&requests->retry.probes, &request->probe);
     return request->probe.list != NULL;

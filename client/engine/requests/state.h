@@ -111,8 +111,9 @@ struct engine_gso { // gso.c: the batch that the next datagram may join
 #define REDIRECT_NS_MAX   (250 * MS_NS)
 // After WIRE_BUSY the engine waits for a quarter of the time for which it has tried that node,
 // within these limits. So a short overload does not cause a long pause.
-#define BUSY_NS     (2 * MS_NS)
-#define BUSY_NS_MAX (500 * MS_NS)
+#define BUSY_NS       (2 * MS_NS)
+#define BUSY_NS_MAX   (500 * MS_NS)
+#define CACHED_NS_MAX (50 * MS_NS) // after WIRE_BUSY_CACHED, which is no sign of overload
 // After the cluster has refused a request that the engine makes for its sessions.
 #define SESSION_PAUSE_NS SECOND_NS
 // engine_postpone_send() gathers at most this many changes.
@@ -138,6 +139,7 @@ struct engine_request {
     bool awaiting;      // nothing has come back since it was last sent
     bool window_full;   // has waited for the session's window, and was counted
     bool was_busy;      // a node has answered WIRE_BUSY
+    bool meets_caches;  // with WIRE_BUSY_CACHED
     bool tests_gso;     // is in the second datagram of a GSO batch, so a reply shows that GSO works
     bool is_cleanup;    // withdraws an unanswered request, or returns a kept lock
     bool persists;      // a release that its caller can't repeat: it outlasts a refusal

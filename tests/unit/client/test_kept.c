@@ -241,6 +241,20 @@ static void the_cache_sees_writes_under_a_kept_lock(void **state) {
     }
 }
 
+static void the_cache_sees_plain_writes(void **state) {
+    struct conclave_cache own = {a.c, "plain", a.lease}, other = {b.c, "plain", b.lease};
+    is(CONCLAVE_NOT_FOUND, conclave_cache_get(&own, WAIT_MS));
+    for (char value = '1'; value < '4'; value++) {
+        ok(conclave_key_put(a.c, "plain", 5, &value, 1, NULL, NULL));
+        ok(conclave_cache_get(&own, WAIT_MS));
+        ok(conclave_cache_get(&other, WAIT_MS));
+        assert_true(own.value[0] == value && other.value[0] == value);
+        assert_true(own.token != 0 && other.token != 0); // the next reads need no packet
+    }
+    ok(conclave_key_delete(third.c, "plain", 5, NULL, NULL));
+    is(CONCLAVE_NOT_FOUND, conclave_cache_get(&other, WAIT_MS));
+}
+
 static void mistakes_are_refused(void **state) {
     const struct conclave_lease_options minute = {.ttl_ms = 60000};
     struct party unrenewed = {a.c};
@@ -381,6 +395,7 @@ SUITE(client_kept) {
         TEST(another_handle_of_the_lease_is_refused),
         TEST(a_full_table_still_serves_its_locks),
         TEST(the_cache_sees_writes_under_a_kept_lock),
+        TEST(the_cache_sees_plain_writes),
         TEST(mistakes_are_refused),
         TEST(a_downgrade_admits_readers_but_no_writer),
         TEST(the_second_upgrade_is_refused),
