@@ -72,15 +72,18 @@ static bool read_which_credentials(struct revoke *r) {
 }
 
 // Each group knows only the early credentials that were used in it.
-static enum conclave_status revoke_everything(conclave_t *handle, struct revoke *r) {
-    uint64_t before_s = 0;
-    enum conclave_status status = conclave_revoke_all(handle, r->name, &before_s);
-    if (status != CONCLAVE_OK) return status;
+static void take_limit(struct revoke *r, uint64_t before_s) {
     uint64_t highest_s = before_s > r->before_s ? before_s : r->before_s;
     r->uneven |= r->before_s != 0 && before_s != r->before_s &&
                  highest_s > r->standing.now_s + USUAL_WAIT_S + 1;
     r->before_s = highest_s;
-    return CONCLAVE_OK;
+}
+
+static enum conclave_status revoke_everything(conclave_t *handle, struct revoke *r) {
+    uint64_t before_s = 0;
+    enum conclave_status status = conclave_revoke_all(handle, r->name, &before_s);
+    if (status == CONCLAVE_OK) take_limit(r, before_s);
+    return status;
 }
 
 // A *limit* is a date: the credentials of the name that are valid from before it are revoked.
@@ -98,6 +101,12 @@ static enum conclave_status revoke_in_group(conclave_t *handle, void *change) {
 static enum conclave_status revoke_up_to_highest_limit(conclave_t *handle, void *change) {
     const struct revoke *r = change;
     return conclave_identity_revoke(handle, r->name, r->before_s);
+}
+
+static int even_out_limits(struct cli *cli, const char *what, struct revoke *r) {
+    if (!r->uneven) return EXIT_DONE;
+    cli_close(cli);
+    return access_in_all_groups(cli, what, r, revoke_up_to_highest_limit);
 }
 
 // Credentials that are made after the command should work, whether their issuer has the leader's clock or this
@@ -129,10 +138,7 @@ static int run_revoke(struct cli *cli, struct args *args) {
         !read_which_credentials(&r))
         return EXIT_USAGE;
     ends = access_in_all_groups(cli, what, &r, revoke_in_group);
-    if (ends == EXIT_DONE && r.uneven) {
-        cli_close(cli);
-        ends = access_in_all_groups(cli, what, &r, revoke_up_to_highest_limit);
-    }
+    if (ends == EXIT_DONE) ends = even_out_limits(cli, what, &r);
     if (ends != EXIT_DONE) return ends;
     if (strncmp(r.name, "conclave://", 11) == 0 && strstr(r.name, "/node/") != NULL)
         output_error("warning", "This shuts out no node. %s",
@@ -227,10 +233,16 @@ const struct subcommand subcommand_identity_revocations = {
 // ---------------------------------------------------------------- remove
 
 struct removal {
+    struct revoke revoked; // the name, and the limit of its credentials
     bool end_leases;
-    char name[CONCLAVE_IDENTITY_MAX + 1];
     bool is_administrator;
 };
+
+static enum conclave_status note_limit(conclave_t *handle, struct revoke *r) {
+    enum conclave_status status = conclave_standing_get(handle, r->name, &r->standing);
+    if (status == CONCLAVE_OK) take_limit(r, r->standing.revoked_before_s);
+    return status;
+}
 
 // The leases end after the removal, when the identity can get no new ones. If an earlier command has removed it,
 // they end all the same.
@@ -238,30 +250,35 @@ static enum conclave_status remove_in_group(conclave_t *handle, void *change) {
     struct removal *r = change;
     struct conclave_standing standing;
     uint64_t ended = 0;
-    enum conclave_status status = conclave_standing_get(handle, r->name, &standing);
+    enum conclave_status status = conclave_standing_get(handle, r->revoked.name, &standing);
     if (status != CONCLAVE_OK) return status;
     r->is_administrator |= standing.is_administrator;
-    status = conclave_identity_remove(handle, r->name);
+    status = conclave_identity_remove(handle, r->revoked.name);
+    if (status == CONCLAVE_OK && !standing.is_administrator)
+        status = note_limit(handle, &r->revoked);
     if (!r->end_leases || (status != CONCLAVE_OK && status != CONCLAVE_NOT_FOUND)) return status;
-    enum conclave_status ending = conclave_revoke_leases(handle, r->name, &ended);
+    enum conclave_status ending = conclave_revoke_leases(handle, r->revoked.name, &ended);
     return ending != CONCLAVE_OK || ended > 0 ? ending : status;
 }
 
 static int run_remove(struct cli *cli, struct args *args) {
+    static const char what[] = "Removing the identity";
     struct removal r = {0};
     struct words words;
     int ends = cli_read(cli, args, &r, &words);
     if (ends >= 0) return ends;
-    if (!access_take_name("an identity", words.word[0], r.name, CONCLAVE_IDENTITY_MAX))
+    if (!access_take_name("an identity", words.word[0], r.revoked.name, CONCLAVE_IDENTITY_MAX))
         return EXIT_USAGE;
-    ends = access_in_all_groups(cli, "Removing the identity", &r, remove_in_group);
+    ends = access_in_all_groups(cli, what, &r, remove_in_group);
+    if (ends == EXIT_DONE) ends = even_out_limits(cli, what, &r.revoked);
+    if (ends == EXIT_DONE && r.revoked.before_s != 0) wait_for_limit(&r.revoked);
     if (r.is_administrator)
         output_error(
             "warning",
             "'%s' is in [security] administrators, so it may still do everything, and keeps "
             "its leases. Run 'conclave identity revoke' for it, and take it out of that "
             "setting on all nodes.",
-            r.name);
+            r.revoked.name);
     return ends;
 }
 
@@ -273,10 +290,11 @@ static const struct option_spec remove_options[] = {
 const struct subcommand subcommand_identity_remove = {
     .name = "identity remove",
     .words = "NAME",
-    .summary = "deny everything to an identity, at once",
+    .summary = "remove an identity, and revoke its credentials for good",
     .options = remove_options,
-    .help = "Its leases expire after their TTL. Its other keys stay, and so do its revocations. "
-            "To remove its keys, run del --prefix, forget --prefix and internal del --znodes.",
+    .help = "To suspend it instead, run identity set without roles. Its leases expire after their "
+            "TTL. Its other keys stay: to remove them, run del --prefix, forget --prefix and "
+            "internal del --znodes.",
     .example = "  $ conclave identity remove billing\n",
     .exits = ACCESS_EXITS | 1u << EXIT_ABSENT,
     .run = run_remove,

@@ -2,6 +2,7 @@
 #include <conclave/access.h>
 
 #include "blocking.h"
+#include "feed.h"
 #include "operations.h"
 
 static_assert(CONCLAVE_IDENTITY_MAX == WIRE_IDENTITY_MAX && CONCLAVE_ROLE_MAX == WIRE_ROLE_MAX &&
@@ -77,12 +78,41 @@ enum conclave_status conclave_identity_set(conclave_t *handle,
                 : blocking_refuse(CONCLAVE_BAD_REQUEST);
 }
 
-enum conclave_status conclave_role_remove(conclave_t *handle, const char *name) {
-    return change(handle, WIRE_ACCESS_REMOVE_ROLE, name, NULL);
+// From FEATURE_ROLE_REMOVAL on, the cluster does this in the entry that removes the role.
+static enum conclave_status take_from_members(conclave_t *handle, const char *role) {
+    struct conclave_identity one = {0};
+    enum conclave_status status;
+    while ((status = conclave_identity_next(handle, &one)) == CONCLAVE_OK) {
+        uint32_t had = one.count;
+        one.count = 0;
+        for (uint32_t i = 0; i < had; i++)
+            if (strcmp(one.roles[i], role) != 0)
+                memmove(one.roles[one.count++], one.roles[i], sizeof *one.roles);
+        if (one.count < had && (status = conclave_identity_set(handle, &one)) != CONCLAVE_OK)
+            return status;
+    }
+    return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
 }
 
+enum conclave_status conclave_role_remove(conclave_t *handle, const char *name) {
+    const struct engine_call ask_level = {.op = WIRE_OP_BARRIER};
+    struct wire_barrier told = {0};
+    if (!name || !name[0]) return blocking_refuse(CONCLAVE_BAD_REQUEST);
+    enum conclave_status status =
+        (enum conclave_status)blocking_request(handle, &ask_level, &told, sizeof told).status;
+    if (status == CONCLAVE_OK && told.level < FEATURE_ROLE_REMOVAL)
+        status = take_from_members(handle, name);
+    return status == CONCLAVE_OK ? change(handle, WIRE_ACCESS_REMOVE_ROLE, name, NULL) : status;
+}
+
+// The revocation comes first, so that a call that has failed can be repeated. An administrator has
+// its rights from the nodes' settings, and keeps them.
 enum conclave_status conclave_identity_remove(conclave_t *handle, const char *name) {
-    return change(handle, WIRE_ACCESS_REMOVE_IDENTITY, name, NULL);
+    struct conclave_standing standing;
+    enum conclave_status status = conclave_standing_get(handle, name, &standing);
+    if (status == CONCLAVE_OK && standing.is_identity && !standing.is_administrator)
+        status = conclave_revoke_all(handle, name, NULL);
+    return status == CONCLAVE_OK ? change(handle, WIRE_ACCESS_REMOVE_IDENTITY, name, NULL) : status;
 }
 
 // ---------------------------------------------------------------- lists

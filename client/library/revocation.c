@@ -24,7 +24,7 @@ enum conclave_status conclave_standing_get(conclave_t *handle, const char *name,
     struct wire_standing told = {0};
     struct engine_result result = ask_about(handle, name, call, &told, sizeof told);
     *standing = (struct conclave_standing){told.is_identity != 0, told.is_administrator != 0,
-                                           told.now_s, told.before_s};
+                                           told.now_s ?: (uint64_t)time(NULL), told.before_s};
     return (enum conclave_status)result.status;
 }
 

@@ -95,8 +95,13 @@ static void get_user(struct task *task) {
     task_get(task, USER, name_in(task), tell_user);
 }
 
+// Otherwise its credentials would work again for the next user with this name.
+static void revoke_and_remove(struct task *task) {
+    task_revoke(task, remove_it);
+}
+
 static void delete_user(struct task *task) {
-    task_get(task, USER, name_in(task), remove_it);
+    task_get(task, USER, name_in(task), revoke_and_remove);
 }
 
 static void give_role(struct task *task) {
@@ -179,7 +184,8 @@ static void visit_next_user(struct task *task) {
     task_next(task, visit_user, remove_role);
 }
 
-// Identities would keep the name of the role, and get its permissions if it were added again.
+// Below FEATURE_ROLE_REMOVAL, identities would keep the name of the role, and get its permissions if
+// it were added again.
 static void visit_user(struct task *task) {
     if (rules_remove(&task->principal, bytes_of_text(role_in(task))))
         task_store(task, visit_next_user);

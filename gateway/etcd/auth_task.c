@@ -159,6 +159,7 @@ static void change_next_group(struct task *task) {
         .mode = (uint8_t)task->mode,
         .name = principal->name,
         .name_length = (uint8_t)strlen(principal->name),
+        .now_s = task->mode == WIRE_ACCESS_REVOKE ? task->now_s : 0,
         .value = principal->value,
         .value_length = task->mode == principal->kind ? (uint16_t)principal->length : 0};
     enum wire_status_code status =
@@ -179,4 +180,29 @@ void task_store(struct task *task, task_step *then) {
 
 void task_remove(struct task *task, task_step *then) {
     change(task, is_role(task) ? WIRE_ACCESS_REMOVE_ROLE : WIRE_ACCESS_REMOVE_IDENTITY, then);
+}
+
+static void on_standing(void *context, const struct engine_result *result) {
+    struct task *task = context;
+    struct wire_standing standing;
+    if (result->status != WIRE_OK || result->value_length != sizeof standing) {
+        task_end(task, etcd_error_of(result->status ?: WIRE_BAD_REQUEST));
+        return;
+    }
+    memcpy(&standing, result->value, sizeof standing);
+    task->now_s = standing.now_s ?: (uint64_t)g_get_real_time() / G_USEC_PER_SEC;
+    if (standing.is_administrator)
+        task->then(task);
+    else
+        change(task, WIRE_ACCESS_REVOKE, task->then);
+}
+
+void task_revoke(struct task *task, task_step *then) {
+    const struct engine_call call = {.op = WIRE_OP_ACCESS_LIST,
+                                     .mode = WIRE_LIST_STANDING,
+                                     .name = task->principal.name,
+                                     .name_length = (uint8_t)strlen(task->principal.name)};
+    task->then = then;
+    enum wire_status_code status = upstream_call(rpc_user(task->call), &call, on_standing, task);
+    if (status != WIRE_OK) task_end(task, etcd_error_of(status));
 }

@@ -23,6 +23,7 @@ struct task {
     enum etcd_error error;              // ends the task if the chosen one of these two is NULL
     char wanted[WIRE_IDENTITY_MAX + 1]; // the name that is looked up. "": the next one
     enum wire_access mode;              // of the change that is being sent
+    uint64_t now_s;                     // of a revocation: the leader's wall clock
     uint32_t groups_left;               // Raft groups that the change must still go to
     GList node;
 };
@@ -40,8 +41,10 @@ void task_get(struct task *task, enum wire_access kind, const char *name, task_s
 void task_make(struct task *task, enum wire_access kind, const char *name, task_step *then);
 // Replaces `principal` by the role or identity with the next name.
 void task_next(struct task *task, task_step *then, task_step *at_end);
-// These two change all groups.
+// These three change all groups.
 void task_store(struct task *task, task_step *then);
 void task_remove(struct task *task, task_step *then);
+// Revokes all credentials of the identity, unless the nodes' settings make it an administrator.
+void task_revoke(struct task *task, task_step *then);
 
 #endif

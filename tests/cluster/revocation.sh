@@ -122,6 +122,12 @@ conclave identity remove gone --end-leases
 for number in 1 2 3 4; do conclave lock app/lock$number --try -- true; done
 lock_is_held app/stays || die "the lease of another identity has ended"
 
+headline "the next owner of a removed name shares nothing with the old credentials"
+conclave identity set gone app
+revoked gone
+issue gone successor
+works successor
+
 headline "a restore says what it undoes"
 conclave snapshot save "$CLUSTER_DIR/backup" > /dev/null
 conclave identity revoke app --file "$keys/kept.pem"

@@ -169,3 +169,17 @@ class Byzantine(Promises, Quotas, WithCluster):
 class OldNodes(Cancelling, WithCluster):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(3, build=old_build()))
+
+    def test_the_cache_asks_the_cluster_while_it_cannot_be_recalled(self):
+        with self.connect() as client:
+            for value in (b"1", b"2"):
+                client.put("limit", value)
+                self.assertEqual(client.get_cached("limit").value, value)
+
+    def test_the_members_of_a_removed_role_lose_it(self):
+        self.cluster.conclave("role", "set", "gone", "read:")
+        self.cluster.conclave("identity", "set", "app", "gone", "stays", "--quota", "keys=77")
+        self.cluster.conclave("role", "remove", "gone")
+        listed = self.cluster.conclave("identity", "list")
+        self.assertNotIn("gone", listed)
+        self.assertRegex(listed, r"stays.*77")

@@ -81,6 +81,7 @@ expect 0 root role add team-a
 prints 'User: alice\nRoles:' root user get alice
 each_group 77 identity list -w json
 expect 0 root user delete alice
+each_group 'alice revoked_before' identity revocations
 prints 'gateway\nroot' root user list
 
 headline "a backup"

@@ -19,6 +19,9 @@ health_becomes 'CREDENTIALS REFUSED'
 says 'cluster refuses' web "$STATUS/readyz"
 shows gateway1.log "does not accept the gateway's credentials, so it sends its clients away"
 conclave identity set gateway gateway > /dev/null
+rm gateway.pem gateway.key
+make_credentials gateway
+install_credentials gateway.pem
 health_becomes ''
 
 headline "its credentials expire, and are replaced"

@@ -37,12 +37,16 @@ restart_with() { # KEY VALUE
     restart 1
 }
 
-headline "the gateway's identity is removed"
+headline "the gateway's identity is removed, and only new credentials get its successor's rights"
 act_with gateway.pem
 put_ends ok
 conclave identity remove gateway > /dev/null
 put_ends denied
 conclave identity set gateway > /dev/null
+put_ends denied
+rm gateway.pem gateway.key
+make_credentials gateway
+act_with gateway.pem
 put_ends ok
 
 headline "it is taken out of [security] gateways, or its client becomes an administrator"
