@@ -199,6 +199,8 @@ static struct machine_reply apply_checked(struct lab *lab, uint8_t type, const v
     assert_true(reply.status < WIRE_STATUS_COUNT);
     if (reply.status == WIRE_FULL)
         assert_true(reply.detail >= WIRE_TABLE_SESSION && reply.detail <= WIRE_TABLE_REVOCATION);
+    else if (reply.status == WIRE_BUSY)
+        assert_int_equal(reply.detail, WIRE_BUSY_CACHED);
     else if (reply.op == WIRE_OP_COMMIT && reply.status == WIRE_NOT_FOUND)
         assert_true(reply.detail <= WIRE_DETAIL_UPLOAD);
     else if (reply.op != WIRE_OP_LEASE_KEEPALIVE || reply.status != WIRE_OK)

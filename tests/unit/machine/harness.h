@@ -2,7 +2,7 @@
 // keeps the replies and notices. All tests in this folder use it, because it checks these rules at
 // each entry, whatever the command is:
 //   - the reply repeats session, sequence and operation; its detail is 0, except with FULL, DENIED,
-//     renewals and missing uploads;
+//     BUSY, renewals and missing uploads;
 //   - applied index and time are those of the entry, also during a notice;
 //   - the slot of a waiting claim belongs to this claim only, until its notice. The data plane has
 //     a table of addresses with the same slots;

@@ -52,9 +52,9 @@ static uint32_t stamp_of(const char *name) {
     return machine_find_identity(lab->machine, name, (uint32_t)strlen(name)).stamp;
 }
 
-static int set_up(void **state) {
+static void open_at(uint32_t level) {
     lab = lab_open(&limits);
-    lab_raise(lab, 0);
+    lab_raise_to(lab, level, 0);
     admin = client_open_as(lab, WIRE_OWNER_ADMINISTRATOR);
     set_role("a",
              (struct rule[]){{RW | WIRE_MAY_LOCK, "team-a/"}, {WIRE_MAY_READ, "shared/"}, {0}});
@@ -63,6 +63,10 @@ static int set_up(void **state) {
     OK(set_identity("bob", "b", 0, 0));
     alice = client_open_as(lab, stamp_of("alice"));
     bob = client_open_as(lab, stamp_of("bob"));
+}
+
+static int set_up(void **state) {
+    open_at(FEATURE_LEVEL_NEWEST);
     return 0;
 }
 
@@ -291,6 +295,7 @@ static void changes_count_from_their_entry_on(void **state) {
     set_role("other", (struct rule[]){{WIRE_MAY_ALL, ""}, {0}}); // takes the removed role's place
     DENIED(put(lab, &alice, "team-a/x", ""), WIRE_MAY_WRITE);
     set_role("a", (struct rule[]){{WIRE_MAY_WRITE, "team-a/"}, {0}});
+    OK(set_identity("alice", "a", 0, 0));
     OK(put(lab, &alice, "team-a/x", ""));
     OK(change(WIRE_ACCESS_REVOKE, "alice", 77));
     DENIED(put(lab, &alice, "team-a/x", "stamped before"), WIRE_DENIED_IDENTITY);
@@ -302,6 +307,41 @@ static void changes_count_from_their_entry_on(void **state) {
            WIRE_DENIED_IDENTITY);
     OK(set_identity("alice", "a", 0, 0));
     assert_int_equal(machine_find_identity(lab->machine, "alice", 5).before_s, 77);
+}
+
+// Returns what a member of the removed role gets for a write that the role's successor allows.
+static uint16_t write_under_successor(void) {
+    uint8_t value[WIRE_VALUE_MAX] = {0};
+    const struct rule roles[] = {{0, "a"}, {0, "ab"}, {0, "a"}, {0, "a"}, {0, "b"}, {0}};
+    OK(as(&admin,
+          (struct ask){WIRE_OP_ACCESS_CHANGE, WIRE_ACCESS_IDENTITY, .name = "bob", .value = value,
+                       .value_length = write_rules(value, WIRE_QUOTA_BYTES_ALL, roles)}));
+    OK(change(WIRE_ACCESS_REMOVE_ROLE, "a", 0));
+    lab = lab_restarted(lab);
+    set_role("a", (struct rule[]){{WIRE_MAY_WRITE, "team-a/"}, {0}});
+    set_role("ab", (struct rule[]){{WIRE_MAY_WRITE, "both/"}, {0}});
+    OK(put(lab, &bob, "team-b/x", "its other roles stay"));
+    OK(put(lab, &bob, "both/x", ""));
+    uint16_t status = put(lab, &alice, "team-a/x", "").status;
+    assert_int_equal(put(lab, &bob, "team-a/x", "").status, status);
+    return status;
+}
+
+static void the_members_of_a_removed_role_do_not_get_its_successor(void **state) {
+    assert_int_equal(write_under_successor(), WIRE_DENIED);
+    tear_down(state);
+    open_at(FEATURE_ROLE_REMOVAL - 1); // old logs must give the old state
+    assert_int_equal(write_under_successor(), WIRE_OK);
+}
+
+static void a_cache_needs_the_permission_to_read(void **state) {
+    set_role("a", (struct rule[]){{WIRE_MAY_LOCK, ""}, {0}});
+    struct ask ask = {WIRE_OP_LOCK_ACQUIRE, .name = "k", .lease = grant(lab, &alice, 1000),
+                      .token = WIRE_ACQUIRE_LISTEN};
+    ask.token = as(&alice, ask).token;
+    ask.op = WIRE_OP_CACHE;
+    DENIED(as(&alice, ask), WIRE_MAY_READ);
+    DENIED(as(&alice, (struct ask){WIRE_OP_OPEN_LOCKS}), WIRE_MAY_ADMIN);
 }
 
 static void a_number_is_reused_without_its_rights(void **state) {
@@ -420,6 +460,8 @@ SUITE(machine_access) {
         TEST(a_release_by_another_identity_counts_as_forced),
         TEST(what_an_open_cluster_has_granted_stays_usable),
         TEST(changes_count_from_their_entry_on),
+        TEST(the_members_of_a_removed_role_do_not_get_its_successor),
+        TEST(a_cache_needs_the_permission_to_read),
         TEST(a_number_is_reused_without_its_rights),
         TEST(quotas_of_leases_claims_and_sessions),
         TEST(quotas_of_keys_and_bytes),

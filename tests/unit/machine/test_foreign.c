@@ -79,6 +79,12 @@ static struct machine_reply use_lease(struct client *user, uint16_t op) {
     case WIRE_OP_CONVERT_UP:
         ask.token = acquire_as(lab, &owner, "a", lease, 0, WIRE_MODE_SHARED, 0).token;
         break;
+    case WIRE_OP_CACHE:
+        ask.op = WIRE_OP_LOCK_ACQUIRE;
+        ask.token = WIRE_ACQUIRE_LISTEN;
+        ask = (struct ask){op, .name = "a", .lease = lease,
+                           .token = client_do(lab, &owner, ask).token};
+        break;
     case WIRE_OP_CANCEL:
         must_hold(lab, &admin, "a", grant(lab, &admin, 5000));
         ask.token = must_queue(lab, &owner, "a", lease, 1000);

@@ -19,7 +19,7 @@ static struct lab *restarted(struct lab *lab) {
     return next;
 }
 
-static struct lab *rebuilt(struct lab *lab, uint32_t closed_ms) {
+static struct lab *rebuilt(struct lab *lab, uint64_t closed_ms) {
     machine_rebuild_cluster(
         lab->machine,
         &(struct machine_rebuild){.cluster_uid = 77, .skip = SKIP, .closed_ms = closed_ms});
@@ -206,6 +206,24 @@ static void a_second_restore_has_only_its_own_delay(void **state) {
     lab_close(lab);
 }
 
+static void an_operator_ends_the_longest_delay(void **state) {
+    for (int restarts = 0; restarts < 2; restarts++) {
+        struct lab *lab = rebuilt(lab_open(&limits), MACHINE_CLOSED_MS_MAX);
+        struct client client = client_open(lab);
+        uint64_t lease = grant(lab, &client, TTL_MS);
+        queue(lab, &client, "a", lease, WIRE_WAIT_FOREVER);
+        queue(lab, &client, "b", lease, 8000);
+        struct machine_reply reply = client_do(lab, &client, (struct ask){WIRE_OP_OPEN_LOCKS});
+        assert_true(reply.status == WIRE_OK && reply.remaining_ms >= MACHINE_CLOSED_MS_MAX);
+        if (restarts) lab = restarted(lab);
+        pass(lab, MS);
+        assert_true(holder_token(lab, "a") && holder_token(lab, "b"));
+        assert_int_equal(client_do(lab, &client, (struct ask){WIRE_OP_OPEN_LOCKS}).remaining_ms, 0);
+        assert_int_equal(acquire(lab, &client, "c", lease, 0).status, WIRE_OK);
+        lab_close(lab);
+    }
+}
+
 SUITE(machine_rebuild) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_go_on_higher),
@@ -213,6 +231,7 @@ SUITE(machine_rebuild) {
         cmocka_unit_test(an_old_lease_keeps_its_locks_and_keys_for_a_whole_ttl),
         cmocka_unit_test(closed_locks_refuse_every_kind_of_try),
         cmocka_unit_test(waiters_get_closed_locks),
+        cmocka_unit_test(an_operator_ends_the_longest_delay),
         cmocka_unit_test(a_second_restore_has_only_its_own_delay),
         cmocka_unit_test(waiters_get_closed_locks_after_a_restart),
         cmocka_unit_test(no_candidate_overtakes_a_better_one_when_locks_open),

@@ -68,6 +68,8 @@ static const struct ask good[] = {
     {.op = WIRE_OP_BACKUP, .sequence = 12},
     {.op = WIRE_OP_LOCAL_BACKUP, .sequence = 12},
     {.op = WIRE_OP_BACKUP_SAVED, .session = 3, .sequence = 2, .amount = 7},
+    {.op = WIRE_OP_OPEN_LOCKS, .session = 3, .sequence = 2},
+    {.op = WIRE_OP_CACHE, .session = 3, .sequence = 2, .name = "name", .lease = 5, .token = 7},
     {.op = WIRE_OP_CONFIRM_UPGRADE, .sequence = 12},
     {.op = WIRE_OP_COMMIT, .session = 3, .sequence = 2},
     {.op = WIRE_OP_BARRIER, .sequence = 12},

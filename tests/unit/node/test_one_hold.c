@@ -79,6 +79,19 @@ static void a_confirmation_ends_the_hold(void **state) {
     assert_int_equal(node_version(one_node()).flags, 0);
 }
 
+// In the log, it would stop every node.
+static void a_request_above_the_level_is_refused(void **state) {
+    const struct wire_request request = {.op = WIRE_OP_OPEN_LOCKS, .session = 1, .sequence = 1};
+    others_run(FEATURE_LEVEL_NEWEST, true);
+    one_request(&request, NULL);
+    lead_for(10);
+    assert_true(answer()->status == WIRE_BAD_REQUEST && answer()->index == 0);
+    assert_int_equal(confirm().status, WIRE_OK);
+    one_request(&request, NULL);
+    lead_for(10);
+    assert_int_equal(answer()->status, WIRE_NO_SESSION);
+}
+
 static void a_confirmation_asks_all_members_again(void **state) {
     others_run(FEATURE_LEVEL_NEWEST, true);
     lead_for(2000);
@@ -217,6 +230,7 @@ SUITE(one_hold) {
         OLD_CLUSTER(the_leader_holds_the_level),
         OLD_CLUSTER(another_member_holds_the_level),
         OLD_CLUSTER(a_confirmation_ends_the_hold),
+        OLD_CLUSTER(a_request_above_the_level_is_refused),
         OLD_CLUSTER(a_confirmation_asks_all_members_again),
         UNSERVED_CLUSTER(a_hold_keeps_no_level_that_is_not_served),
         UNSERVED_CLUSTER(nothing_is_served_until_the_level_has_risen),
