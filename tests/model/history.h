@@ -102,7 +102,8 @@ struct history_entry { // committed; its place in the array is index - 1
     uint64_t time_ns;  // cluster time
     struct history_request asked;
     // The model knows no roles and quotas. It is told the status of a command that they have refused, and
-    // whether that happened before the session saw the command.
+    // whether that happened before the session saw the command. It is also told of a mark that a waiting
+    // writer has kept out. WIRE_BUSY is only for check_once.c: the model must find that itself.
     uint16_t refusal;
     bool unseen;
 };

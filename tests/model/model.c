@@ -119,13 +119,18 @@ static void note_outage(struct model *m, const struct history_entry *e) {
     }
 }
 
-// Everything under the lease ends with it.
-static void end_lease(struct model *m, struct model_lease *lease, uint16_t status,
+// Everything under the lease ends with it. False: it must wait for the caches of its keys.
+static bool end_lease(struct model *m, struct model_lease *lease, uint16_t status,
                       uint64_t session) {
+    bool waits = false;
+    for (const struct model_key *key = m->keys.key; key < m->keys.key + m->keys.count; key++)
+        waits |= key->lease == lease->id && model_is_cached(m, key->name, lease->id);
+    if (waits) return false;
     struct model_lease last = *lease;
     *lease = m->leases[--m->lease_count];
     model_end_claims(m, &last, status, session);
     model_end_keys(m, last.id);
+    return true;
 }
 
 static struct model_answer grant_lease(struct model *m, const struct history_request *r) {
@@ -166,7 +171,8 @@ static struct model_answer renew_leases(struct model *m, const struct history_re
 
 static struct model_answer revoke_lease(struct model *m, const struct history_request *r) {
     uint16_t status = model_lease_status(m, r->lease);
-    if (status == WIRE_OK) end_lease(m, model_lease(m, r->lease), WIRE_NO_LEASE, r->session);
+    if (status == WIRE_OK && !end_lease(m, model_lease(m, r->lease), WIRE_NO_LEASE, r->session))
+        status = WIRE_BUSY;
     return model_refusal(status);
 }
 
@@ -184,7 +190,7 @@ static struct model_answer expire_leases(struct model *m, const struct history_r
     }
     for (uint32_t i = 0; i < count; i++) {
         struct model_lease *lease = model_lease(m, dead[i]);
-        if (lease != NULL) end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
+        if (lease != NULL) (void)end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
     }
     return (struct model_answer){0};
 }
@@ -299,6 +305,7 @@ static const struct {
     {WIRE_OP_ACQUIRE_ALL, true, model_acquire_all},
     {WIRE_OP_CONVERT_UP, true, model_convert},
     {WIRE_OP_CONVERT_DOWN, true, model_convert},
+    {WIRE_OP_CACHE, true, model_cache},
     {WIRE_OP_RELEASE, true, model_release},
     {WIRE_OP_CANCEL, true, model_cancel},
     {WIRE_OP_FORCE_RELEASE, true, model_force},
@@ -355,12 +362,12 @@ static struct model_answer execute_once(struct model *m, const struct history_re
             session->cache[at].level >= 7 && again.status == session->cache[at].answer.status;
         return again;
     }
-    struct model_answer answer = refusal != 0 ? model_refusal(refusal)
+    struct model_answer answer = refusal != 0 && refusal != WIRE_BUSY ? model_refusal(refusal)
                                  : m->no_room && m->level < 7 && !only_frees_or_renews(r->op)
                                      ? full(WIRE_TABLE_DISK)
                                      : apply(m, r);
     if (r->sequence > session->highest) session->highest = r->sequence;
-    session->cache[at].sequence = r->sequence;
+    session->cache[at].sequence = answer.status != WIRE_BUSY ? r->sequence : 0; // or it comes again
     session->cache[at].asked = r;
     session->cache[at].level = m->level;
     session->cache[at].answer = answer;

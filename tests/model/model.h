@@ -6,7 +6,7 @@
 // answers with it.
 //
 //   model.c         the table of operations; sessions and leases
-//   model_claims.c  locks, semaphores and elections
+//   model_claims.c  locks, semaphores and elections; caches
 //   model_keys.c    keys, decisions and transactions
 //   model_commit.c  commits, and keys that expire
 //   model_upload.c  uploads
@@ -56,7 +56,7 @@ struct model_claim {
     uint8_t mode;     // of a candidate: its policy
     uint8_t together; // number of claims that wait as one, with one claim number; else 0
     uint8_t place;    // among them; the first one has the end of the wait
-    bool listens, keeps, recalled;
+    bool listens, keeps, recalled, caches;
     bool converts; // it waits to replace the shared grant of its lease
 };
 
@@ -203,6 +203,9 @@ struct model_answer model_acquire_all(struct model *model, const struct history_
 struct model_answer model_release(struct model *model, const struct history_request *request);
 struct model_answer model_cancel(struct model *model, const struct history_request *request);
 struct model_answer model_convert(struct model *model, const struct history_request *request);
+struct model_answer model_cache(struct model *model, const struct history_request *request);
+// Recalls the living caches of this key, except those under `spared_lease`. True: there are some.
+bool model_is_cached(struct model *model, struct model_text key, uint64_t spared_lease);
 uint32_t model_recall_sum(const struct model *model, uint64_t lease);
 struct model_answer model_force(struct model *model, const struct history_request *request);
 struct model_answer model_proclaim(struct model *model, const struct history_request *request);

@@ -481,6 +481,36 @@ struct model_answer model_convert(struct model *m, const struct history_request 
     return (struct model_answer){.token = r->token};
 }
 
+// ---------------------------------------------------------------- caches
+
+// The service may also refuse a mark for a waiting writer. The model is told of that.
+struct model_answer model_cache(struct model *m, const struct history_request *r) {
+    uint16_t status = model_lease_status(m, r->lease);
+    if (status != WIRE_OK) return model_refusal(status);
+    for (struct model_claim *c = m->claims; c < m->claims + m->claim_count; c++) {
+        if (c->token != r->token || c->lease != r->lease || is_election(m, c->name) ||
+            model_compare(model_name(m, c->name), model_name(m, r->name)) != 0)
+            continue;
+        if (!c->listens || c->recalled)
+            return model_refusal(c->listens ? WIRE_WOULD_BLOCK : WIRE_MISMATCH);
+        c->caches = true;
+        return model_refusal(WIRE_OK);
+    }
+    return model_refusal(WIRE_NOT_HOLDER);
+}
+
+bool model_is_cached(struct model *m, struct model_text key, uint64_t spared_lease) {
+    bool found = false;
+    for (struct model_claim *c = m->claims; c < m->claims + m->claim_count; c++) {
+        if (!c->caches || c->lease == spared_lease ||
+            !model_is_alive(m, model_lease(m, c->lease)) ||
+            model_compare(model_name(m, c->name), key) != 0)
+            continue;
+        found = c->recalled = true;
+    }
+    return found;
+}
+
 // ---------------------------------------------------------------- letting it go
 
 struct model_answer model_release(struct model *m, const struct history_request *r) {

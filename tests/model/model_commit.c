@@ -249,6 +249,22 @@ static struct model_answer check_branch(struct model *m, struct commit *c) {
                : refuse(WIRE_OK, 0);
 }
 
+static bool waits_for_caches(struct model *m, const struct commit *c) {
+    bool waits = false;
+    for (const struct step *step = c->steps; step < c->steps + c->count; step++) {
+        if (!runs(c, step) || step->is.kind == WIRE_ACTION_GET || keys_of(m, step) != &m->keys)
+            continue;
+        if (wire_step_is_range(&step->is)) {
+            for (const struct model_key *key = m->keys.key; key < m->keys.key + m->keys.count;
+                 key++)
+                waits |= is_in(step, key->name) && model_is_cached(m, key->name, 0);
+        } else if (step->is.kind != WIRE_ACTION_DELETE || model_key(&m->keys, step->name) != NULL) {
+            waits |= model_is_cached(m, step->name, 0);
+        }
+    }
+    return waits;
+}
+
 // ---------------------------------------------------------------- acting
 
 static uint32_t delete_range(struct model *m, const struct commit *c, const struct step *range) {
@@ -346,6 +362,7 @@ static struct model_answer run_branch(struct model *m, struct commit *c) {
     if (answer.status != WIRE_OK && !failed) return answer;
     c->branch = failed ? WIRE_ELSES : WIRE_THENS;
     if ((answer = check_branch(m, c)).status != WIRE_OK) return answer;
+    if (waits_for_caches(m, c)) return refuse(WIRE_BUSY, 0);
     for (const struct step *step = c->steps; step < c->steps + c->count && !m->beyond; step++)
         if (runs(c, step))
             answer.total += act(m, c, step);
@@ -398,7 +415,7 @@ struct model_answer model_commit(struct model *m, const struct history_request *
     bool missing = false;
     struct model_answer answer =
         claimed == uploads_of(r) ? run(m, r, &missing) : refuse(WIRE_BAD_REQUEST, 0);
-    for (uint32_t i = 0; i < claimed && !missing; i++)
+    for (uint32_t i = 0; i < claimed && !missing && answer.status != WIRE_BUSY; i++)
         model_free_upload(m, model_find_upload(m, r->upload + i), &budget);
     return answer;
 }
@@ -424,7 +441,8 @@ struct model_answer model_expire_keys(struct model *m, const struct history_requ
         }
         struct model_keys *keys = one.space == WIRE_SPACE_INTERNAL ? &m->internal : &m->keys;
         struct model_key *key = model_key(keys, name);
-        if (key != NULL && key->deadline_ns != 0 && key->deadline_ns <= m->time_ns)
+        if (key != NULL && key->deadline_ns != 0 && key->deadline_ns <= m->time_ns &&
+            (keys != &m->keys || !model_is_cached(m, name, 0)))
             model_remove_key(m, keys, key, WIRE_WHAT_ENDED);
     }
     return refuse(WIRE_OK, 0);

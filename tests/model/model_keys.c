@@ -117,6 +117,11 @@ static struct model_answer changed(struct model *m, struct model_key to) {
     return (struct model_answer){.revision = m->index, .version = key->version};
 }
 
+// A transaction asks when it is complete.
+static bool must_wait(struct model *m, struct model_text name) {
+    return !m->in_txn && model_is_cached(m, name, 0);
+}
+
 static struct model_answer conflict(const struct model_key *key) {
     struct model_answer answer = {.status = WIRE_CONFLICT};
     if (key != NULL) answer.revision = key->modified, answer.version = key->version;
@@ -141,6 +146,7 @@ static struct model_answer put_key(struct model *m, const struct put *p) {
     if (fills_disk(m, key, p->value.length)) return refuse_full(MODEL_DISK_FULL);
     uint32_t full = full_tables(m, &m->keys, key == NULL);
     if (full != 0) return refuse_full(full);
+    if (must_wait(m, p->name)) return model_refusal(WIRE_BUSY);
     return changed(m, (struct model_key){.name = p->name, .value = p->value, .lease = p->lease});
 }
 
@@ -160,6 +166,7 @@ static struct model_answer delete (struct model *m, struct model_text name, uint
     struct model_key *key = model_key(&m->keys, name);
     if (key == NULL) return model_refusal(WIRE_NOT_FOUND);
     if (version != 0 && key->version != version) return conflict(key);
+    if (must_wait(m, name)) return model_refusal(WIRE_BUSY);
     struct model_answer answer = {.revision = m->index, .version = key->version};
     model_remove_key(m, &m->keys, key, WIRE_WHAT_DELETED);
     return answer;
@@ -184,6 +191,7 @@ static struct model_answer set_number(struct model *m, struct model_text name, i
     if (fills_disk(m, key, 1)) return refuse_full(MODEL_DISK_FULL); // a number takes one piece
     uint32_t full = full_tables(m, &m->keys, key == NULL);
     if (full != 0) return refuse_full(full);
+    if (must_wait(m, name)) return model_refusal(WIRE_BUSY);
     struct model_answer answer =
         changed(m, (struct model_key){.name = name,
                                       .value = model_number(m, number),
@@ -371,6 +379,15 @@ static bool would_lose_value(const struct model *m, const struct history_part *f
     return false;
 }
 
+static bool has_changed_cached_key(struct model *m) {
+    bool found = false;
+    for (const struct model_key *key = m->keys.key; key < m->keys.key + m->keys.count; key++)
+        found |= key->modified == m->index && model_is_cached(m, key->name, 0);
+    for (const struct model_key *was = m->before.key; was < m->before.key + m->before.count; was++)
+        found |= model_key(&m->keys, was->name) == NULL && model_is_cached(m, was->name, 0);
+    return found;
+}
+
 struct model_answer model_txn(struct model *m, const struct history_request *r) {
     const struct history_part *part = &m->history->parts[r->list.first],
                               *end = part + r->list.count;
@@ -411,6 +428,7 @@ struct model_answer model_txn(struct model *m, const struct history_request *r) 
     if (failed.status == WIRE_OK && model_cannot_grow(m) &&
         bytes_of_keys(&m->keys) > bytes_of_keys(&m->before))
         failed = refuse_full(MODEL_DISK_FULL);
+    if (failed.status == WIRE_OK && has_changed_cached_key(m)) failed = model_refusal(WIRE_BUSY);
     if (failed.status == WIRE_OK) {
         release_uploads_after_txn(m);
         return answer;

@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "check.h"
-#include "conclave_ops.h"
+#include "commit.h"
+#include "model.h"
 
 #define U(number) ((unsigned long)(number))
 #define NAME(h, number)                                                                            \
@@ -110,10 +111,36 @@ static void may_take(struct keys *k, uint16_t name, uint64_t at_ns) {
     if (name != HISTORY_NO_NAME && k->takes_ns[name] == 0) k->takes_ns[name] = at_ns;
 }
 
+static bool may_be_taken_by(const struct wire_step *step, const char *text, struct model_text key) {
+    const struct model_text name = {text, step->name_length};
+    const struct model_text end = {text + name.length, step->value_length};
+    if (step->kind == WIRE_ACTION_DELETE_RANGE)
+        return model_compare(key, name) >= 0 && (end.length == 0 || model_compare(key, end) < 0);
+    bool expires = step->kind == WIRE_ACTION_PUT && (step->number | step->amount) != 0;
+    return (expires || step->kind == WIRE_ACTION_DELETE) && model_compare(key, name) == 0;
+}
+
+// The commits of programs are not recorded as calls.
+static void gather_commit(struct keys *k, const struct history_operation *o) {
+    const char *steps = history_bytes(k->h, o->asked.value);
+    struct wire_step step;
+    for (uint32_t at = 0; at < o->asked.value.length; at += wire_step_length(&step)) {
+        memcpy(&step, steps + at, sizeof step);
+        for (uint16_t name = 0; name < k->h->name_count; name++) {
+            const struct history_text text = k->h->names[name].text;
+            const struct model_text key = {history_bytes(k->h, text), text.length};
+            if (k->h->names[name].space == WIRE_SPACE_KEY &&
+                may_be_taken_by(&step, steps + at + sizeof step, key))
+                may_take(k, name, o->invoked_ns);
+        }
+    }
+}
+
 static void gather(struct keys *k, const struct history_operation *o) {
     const struct history_request *asked = &o->asked;
     if (asked->op == WIRE_OP_DELETE || (asked->op == WIRE_OP_PUT && asked->lease != 0))
         may_take(k, asked->name, o->invoked_ns);
+    if (asked->op == WIRE_OP_COMMIT) gather_commit(k, o);
     bool has_steps = asked->op == WIRE_OP_TXN || asked->op == HISTORY_OP_CALL;
     for (uint32_t i = 0; has_steps && i < asked->list.count; i++) {
         const struct history_part *part = &k->h->parts[asked->list.first + i];

@@ -146,7 +146,8 @@ void check_once(const struct history *h, struct verdict *verdict) {
             asked[asked_count++] = asked_at(&h->operations[i].asked, i);
     bool whole = h->lost == 0 && h->entry_count > 0; // missing records prove nothing
     for (uint32_t i = 0; i < h->entry_count; i++) {
-        if (wire_op_is_logged(h->entries[i].asked.op) && !h->entries[i].unseen)
+        if (wire_op_is_logged(h->entries[i].asked.op) && !h->entries[i].unseen &&
+            h->entries[i].refusal != WIRE_BUSY)
             entries[entry_count++] = asked_at(&h->entries[i].asked, i);
         whole &= h->entries[i].term != 0;
     }

@@ -7,12 +7,12 @@ sim_sources = adversary_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c
   'sim_mischief.c', 'sim_task.c', 'sim_kept.c', 'sim_belief.c', 'sim_keys.c', 'sim_abandoned.c', 'sim_told.c', 'sim_heap.c', 'sim_commits.c', 'sim_watch.c', 'sim_logs.c', 'sim_faults.c', 'sim_ledger.c', 'sim_liveness.c', 'sim_members.c', 'sim_first_group.c', 'sim_operator.c', 'sim_orders.c', 'recorder.c',
   'sim_seal.c', 'sim_handshake.c', 'sim_handshaker.c', 'sim_dialer.c', 'sim_thief.c', 'sim_stranger.c', 'sim_kills.c', 'sim_scatter.c',
   'sim_access.c', 'sim_access_rules.c', 'sim_guests.c',
-  'sim_path.c', 'sim_coverage.c', 'sim_program.c', 'sim_worker.c', 'sim_fenced.c',
+  'sim_path.c', 'sim_coverage.c', 'sim_program.c', 'sim_worker.c', 'sim_fenced.c', 'sim_cached.c', 'sim_level.c',
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c', 'scenario_access.c',
   'scenario_revocation.c', 'scenario_operator.c', 'scenario_keys.c', 'scenario_deferral.c', 'scenario_loss.c', 'scenario_write_budget.c',
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_program.c', 'scenario_recovery.c',
   'scenario_handover.c', 'scenario_ranks.c', 'scenario_members.c', '../disk/durable_names.c')
-sim_wraps = adversary_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_begin_pack,--wrap=machine_apply_packed,--wrap=machine_snapshot_begin,--wrap=snapshot_take_begin,--wrap=snapshot_submit,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain,--wrap=task_take_numbers'
+sim_wraps = adversary_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_begin_pack,--wrap=machine_apply_packed,--wrap=machine_snapshot_begin,--wrap=snapshot_take_begin,--wrap=snapshot_submit,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain,--wrap=task_take_numbers,--wrap=service_propose_level'
 sim = executable('sim', 'main.c', sim_sources, link_args: sim_wraps,
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep, recovery_dep])
 # Meson lets malloc() fill all memory, which makes a run take 40 % longer. Only the tests that

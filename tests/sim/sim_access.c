@@ -24,6 +24,7 @@ const struct access_rule access_rules[ACCESS_ROLES][VARIANTS][ACCESS_RULES] =
                 [2] = {{READ, ""},
                        {WRITE, "key/"},
                        {WRITE, "count"},
+                       {WRITE, "lock/f"},
                        {WRITE, "job/"},
                        {WRITE, "fact/"},
                        {LOCK | FORCE, "lock/"},
@@ -112,7 +113,8 @@ static struct engine_call next_change(const struct sim_access *access,
     for (uint32_t i = 0; i < ACCESS_ROLES; i++)
         if (has->roles[i] != desired->roles[i]) return access_set_role(i, desired->roles[i], value);
     for (uint32_t i = 0; i < ACCESS_IDENTITIES; i++)
-        if (has->identities[i] != desired->identities[i])
+        if (has->identities[i] != desired->identities[i] ||
+            (has->lost_role[i] && has->roles[access_role_of(i)] != VARIANT_ABSENT))
             return access_set_identity(i, desired->identities[i], value);
     for (uint32_t i = 0; i < ACCESS_IDENTITIES; i++) {
         struct engine_call call = change_of(WIRE_ACCESS_REVOKE, access_identities[i], value);

@@ -15,7 +15,7 @@ enum { VARIANT_ABSENT, VARIANT_FIRST, VARIANTS = 4, VARIANT_UNKNOWN = VARIANTS }
 enum { PARTY_GUEST = SIM_CLIENTS_MAX + 1, PARTY_FORMER, PARTY_OPERATOR, PARTIES };
 static_assert(PARTIES <= RECORDER_CLIENTS, "each is recorded");
 
-#define ACCESS_RULES 10u
+#define ACCESS_RULES 11u
 #define ACCESS_OWN   "own/guest/" // the guest's names
 #define ACCESS_NAMES 6u           // it uses this many keys there, and as many locks
 
@@ -57,6 +57,7 @@ static inline bool access_covers(const struct access_revoked *revoked,
 struct access_policy {
     uint8_t roles[ACCESS_ROLES], identities[ACCESS_IDENTITIES]; // their variants
     struct access_revoked revoked[ACCESS_IDENTITIES];           // at least these
+    bool lost_role[ACCESS_IDENTITIES]; // with its removal, until the identity is set again
 };
 
 struct access_party {

@@ -103,7 +103,8 @@ static void take_revocation(struct access_revoked *revoked, const struct wire_re
             request->fingerprint;
 }
 
-static void take_change(struct access_ledger *ledger, const struct wire_request *request) {
+static void take_change(struct access_ledger *ledger, const struct wire_request *request,
+                        bool takes_role) {
     struct access_policy *policy = add_version(ledger);
     uint8_t value[WIRE_VALUE_MAX];
     sim_trace(ledger->sim, "access change %u is applied at %lu (date %lu)", request->mode,
@@ -117,12 +118,15 @@ static void take_change(struct access_ledger *ledger, const struct wire_request 
     }
     for (uint32_t i = 0; i < ACCESS_IDENTITIES; i++)
         for (uint8_t variant = 0; variant < VARIANTS; variant++) {
-            if (is_call(request, access_set_identity(i, variant, value)))
+            if (is_call(request, access_set_identity(i, variant, value))) {
                 policy->identities[i] = variant;
-            else if (is_call(request, access_set_role(access_role_of(i), variant, value)))
+                policy->lost_role[i] = false;
+            } else if (is_call(request, access_set_role(access_role_of(i), variant, value))) {
                 policy->roles[access_role_of(i)] = variant;
-            else
+                policy->lost_role[i] |= takes_role;
+            } else {
                 continue;
+            }
             unsettle(ledger, i);
         }
 }
@@ -143,6 +147,7 @@ void sim_access_restored(struct sim_access *access) {
     memset(policy->roles, VARIANT_UNKNOWN, sizeof policy->roles);
     memset(policy->identities, VARIANT_UNKNOWN, sizeof policy->identities);
     memset(policy->revoked, 0, sizeof policy->revoked);
+    memset(policy->lost_role, 0, sizeof policy->lost_role);
     for (uint32_t i = 0; i < ACCESS_IDENTITIES; i++) unsettle(ledger, i);
 }
 
@@ -173,6 +178,8 @@ static uint8_t needs_of(uint16_t op) {
     case WIRE_OP_CANCEL:
     case WIRE_OP_CLAIM:
         return WIRE_MAY_LOCK;
+    case WIRE_OP_CACHE:
+        return WIRE_MAY_READ | WIRE_MAY_LOCK;
     case WIRE_OP_FORCE_RELEASE:
         return WIRE_MAY_FORCE;
     case WIRE_OP_LEASE_LIST:
@@ -193,6 +200,7 @@ static uint8_t permissions_for(const struct access_policy *policy, uint32_t iden
                                const char *name, size_t length) {
     uint32_t role = access_role_of(identity);
     uint8_t has = 0;
+    if (policy->lost_role[identity]) return 0;
     for (uint8_t variant = 0; variant < VARIANTS; variant++) {
         if (policy->roles[role] != variant && policy->roles[role] != VARIANT_UNKNOWN) continue;
         for (const struct access_rule *rule = access_rules[role][variant]; rule->permissions != 0;
@@ -429,8 +437,9 @@ static void check_quotas(struct access_ledger *ledger, const struct machine *m,
 
 // ---------------------------------------------------------------- the log
 
-static void take_entry(struct access_ledger *ledger, uint64_t index, uint32_t identity,
-                       const struct wire_request *request, const struct machine_reply *reply) {
+static void take_entry(struct access_ledger *ledger, const struct machine *m, uint64_t index,
+                       uint32_t identity, const struct wire_request *request,
+                       const struct machine_reply *reply) {
     bool denied = reply->status == WIRE_DENIED, changes = request->op == WIRE_OP_ACCESS_CHANGE;
     bool refused = denied || (reply->status == WIRE_FULL && reply->detail >= WIRE_TABLE_QUOTA) ||
                    (changes && reply->status != WIRE_OK);
@@ -443,7 +452,9 @@ static void take_entry(struct access_ledger *ledger, uint64_t index, uint32_t id
     if (changes && (reply->status == WIRE_OK || reply->status == WIRE_NOT_FOUND)) {
         if (identity != ACCESS_IDENTITIES)
             sim_broken(ledger->sim, "%s changes access", access_identities[identity]);
-        take_change(ledger, request);
+        take_change(ledger, request,
+                    request->mode == WIRE_ACCESS_REMOVE_ROLE && reply->status == WIRE_OK &&
+                        machine_has(m, FEATURE_ROLE_REMOVAL));
     }
     if (request->op != WIRE_OP_LEASE_GRANT || reply->status != WIRE_OK ||
         ledger->lease_count == LEASES)
@@ -475,10 +486,10 @@ static struct coming_command before_command(const struct machine *m,
 static void after_command(const struct machine *m, const struct wire_request *command,
                           const struct coming_command *coming, const struct machine_reply *reply) {
     uint64_t index = machine_number(m) - machine_first_number(m); // in the history
-    sim_fenced_applied(m, index, command);
+    sim_fenced_applied(m, index, command, reply);
     if (!coming->is_first) return;
     current->number = machine_number(m);
-    take_entry(current, index, coming->identity, command, reply);
+    take_entry(current, m, index, coming->identity, command, reply);
     if (coming->identity == ACCESS_GUEST) check_quotas(current, m, coming->used);
 }
 

@@ -190,7 +190,7 @@ void sim_check_final(struct sim *sim) {
 
 void sim_check_history(struct sim *sim) {
     struct history *history = sim->recorder.history;
-    if (sim->access != NULL) sim_access_mark_refusals(sim->access, history);
+    sim_mark_refusals(sim);
     if (history->lost > 0) sim->stats.histories_cut++;
     for (uint32_t i = 0; i < CHECKERS; i++) {
         struct verdict verdict = {0};

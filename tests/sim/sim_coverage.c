@@ -36,7 +36,14 @@ static const char *const hold_names[SIM_HOLD_COUNTS] = {"tokens",
                                                         "overdue-releases",
                                                         "notices",
                                                         "handovers",
-                                                        "forks"};
+                                                        "forks",
+                                                        "marked-hits",
+                                                        "plain-writes",
+                                                        "waiting-writes",
+                                                        "waiting-expiries",
+                                                        "refused-marks",
+                                                        "early-marks",
+                                                        "marks-after-hold"};
 static const char *const act_names[SIM_PATH_ACTS] = {
     "replayed",      "redirected", "swapped", "reflected", "forged-reset",
     "forged-refuse", "relabelled", "cut",     "flipped",   "advanced"};
@@ -46,6 +53,11 @@ static const char *const kind_names[SIM_SEALED_KINDS] = {
 
 // Nodes send no malformed datagrams, and simulated clients close no channels.
 #define USUAL_KINDS (~(1u | 1u << SEALED_CLOSE))
+
+// No node holds the feature level in the Byzantine mode.
+#define NEED_A_HOLD (1u << SIM_HOLD_EARLY_MARK | 1u << SIM_HOLD_MARK_AFTER_HOLD)
+#define RARE_HOLDS  (1u << SIM_HOLD_WAITING_EXPIRY) // a hundred runs have a few, or none
+static_assert(SIM_HOLD_COUNTS <= 32, "each count has a bit");
 
 // Returns how many of the required counts are 0.
 static uint32_t print_counts(const char *title, const char *const *names, const uint64_t *counts,
@@ -72,7 +84,8 @@ bool sim_report_coverage(const struct sim_options *options, const struct sim_tot
         print_counts("  took", kind_names, s->path_taken, SIM_SEALED_KINDS, all & USUAL_KINDS);
     missing += print_counts("  sent", kind_names, s->path_sent, SIM_SEALED_KINDS, all);
     missing += print_counts("  searched", (const char *[]){"datagrams"}, &s->searched, 1, all);
-    missing += print_counts("holds", hold_names, s->holds, SIM_HOLD_COUNTS, all);
+    missing += print_counts("holds", hold_names, s->holds, SIM_HOLD_COUNTS,
+                            all & ~(RARE_HOLDS | (options->bft ? NEED_A_HOLD : 0)));
     missing +=
         print_counts("packs", (const char *[]){"commands"}, &s->packed, 1, options->bft ? 0 : all);
     if (missing != 0)

@@ -175,6 +175,7 @@ static struct {
 void sim_fenced_observe(struct sim *sim) {
     memset(&observed, 0, sizeof observed);
     observed.sim = sim;
+    if (sim != NULL) cached_observe();
 }
 
 static void look_at_key(const struct machine *machine, uint32_t number) {
@@ -202,10 +203,16 @@ static void look_at_key(const struct machine *machine, uint32_t number) {
 }
 
 void sim_fenced_applied(const struct machine *machine, uint64_t index,
-                        const struct wire_request *command) {
+                        const struct wire_request *command, const struct machine_reply *reply) {
     if (observed.sim == NULL || index <= observed.index || observed.sim->restored.at_ns != 0)
         return;
     observed.index = index;
+    cached_applied(observed.sim, machine, index, reply);
     if (command->op != WIRE_OP_TXN && command->op != WIRE_OP_COMMIT) return;
     for (uint32_t i = 0; i < SIM_FENCED; i++) look_at_key(machine, i);
+}
+
+void sim_mark_refusals(const struct sim *sim) {
+    if (sim->access != NULL) sim_access_mark_refusals(sim->access, sim->recorder.history);
+    if (observed.sim != NULL) cached_mark_refusals(sim->recorder.history);
 }

@@ -259,7 +259,13 @@ uint64_t sim_workload_token(const struct sim_workload *workload, uint32_t name);
 // sim_fenced.c
 void sim_fenced_observe(struct sim *sim); // NULL: no longer
 void sim_fenced_applied(const struct machine *machine, uint64_t index,
-                        const struct wire_request *command);
+                        const struct wire_request *command, const struct machine_reply *reply);
+void sim_mark_refusals(const struct sim *sim); // what the model is told, see struct history_entry
+
+// sim_level.c
+uint64_t sim_hold_end_ns(const struct sim *sim); // 0: this run holds no feature level
+bool sim_holds_level(const struct sim *sim);
+void sim_level_step(struct sim *sim, struct sim_machine *machine); // after its start and each poll
 
 // sim_reader.c
 struct sim_reader *sim_reader_create(struct sim *sim);

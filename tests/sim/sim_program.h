@@ -5,6 +5,7 @@
 //   sim_program.c  a program's lifecycle: its leases, handovers and children
 //   sim_worker.c   its tasks, which acquire, convert and release
 //   sim_fenced.c   the key that each lock protects: writes, caches, and what has taken effect
+//   sim_cached.c   the key with each lock's name: marked caches, and writes without the lock
 //
 // check_holds.c checks what programs record. Each file above names the rules that it checks itself.
 #ifndef CONCLAVE_SIM_PROGRAM_H
@@ -36,7 +37,8 @@ struct errand { // an open operation, and the context of its callback
     struct program *program;
     struct worker *worker; // waits for it; or NULL
     bool open;
-    bool is_bare;       // a release by token
+    bool is_bare; // a release by token
+    bool is_plain_write;
     bool must_fail;     // the release of a grant that was no longer held
     uint8_t form;       // of a write
     struct fence fence; // of a write or a release. Token 0: it ends no exclusive hold
@@ -84,9 +86,9 @@ struct program {
     uint64_t heritage; // for the next program on this machine
     uint64_t leave_ns;
     struct fence ended; // the newest hold whose release was confirmed; token 0: none
-    struct {
+    struct cached_value {
         uint64_t token, revision;
-    } caches[SIM_FENCED];
+    } caches[SIM_FENCED], marked[SIM_FENCED];
     struct worker workers[PROGRAM_WORKERS];
     struct errand errands[PROGRAM_ERRANDS];
 };
@@ -134,5 +136,14 @@ void fenced_write_late(struct worker *worker);
 bool fenced_is_written(const struct worker *worker); // a write of its hold is open
 bool fenced_use_cache(struct worker *worker);        // false: it has no value for this token
 void fenced_load(struct worker *worker);
+
+// sim_cached.c
+void cached_write(struct worker *worker); // nobody waits for it
+void cached_load(struct worker *worker);
+void cached_check(const struct worker *worker); // a hold has begun, or goes on
+void cached_observe(void);
+void cached_applied(struct sim *sim, const struct machine *machine, uint64_t index,
+                    const struct machine_reply *reply);
+void cached_mark_refusals(struct history *history);
 
 #endif

@@ -308,6 +308,7 @@ static void begin_hold(struct worker *worker, const struct engine_result *result
     if (worker->mode == WIRE_MODE_SHARED) {
         if (result->index != 0) expect_readers(worker);
         worker->has_worked = fenced_use_cache(worker);
+        cached_check(worker);
     }
     if (sim_draw(worker_sim(worker), 8) == 0) worker_release(worker);
 }
@@ -444,7 +445,10 @@ static void work(struct worker *worker) {
     errand_leave(worker);
     worker_pause(worker);
     worker->has_worked = true;
-    if (!has_worked)
+    if (!writes && !worker->has_upgraded) cached_check(worker);
+    if (!has_worked && !writes && sim_draw(sim, 2) == 0)
+        cached_load(worker);
+    else if (!has_worked)
         (writes ? fenced_write : fenced_load)(worker);
     else if (!worker->bare && sim_draw(sim, 4) == 0)
         (writes ? downgrade : upgrade)(worker);
@@ -461,6 +465,7 @@ void worker_act(struct worker *worker) {
         work(worker);
     } else {
         if (sim_draw(sim, 4) == 0) fenced_write_late(worker);
+        if (sim_draw(sim, 4) == 0) cached_write(worker);
         acquire(worker);
     }
 }

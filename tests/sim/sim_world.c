@@ -140,6 +140,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
         return;
     }
     machine->been = true;
+    sim_level_step(sim, machine);
     if (sim_shares_thread(sim)) node_share_thread(machine->node);
     if (sim->seal != NULL) sim_handshaker_begin(machine);
     node_reserve_space(machine->node, node_state_bytes(machine->node));
@@ -177,6 +178,7 @@ void sim_polled(struct sim *sim, struct sim_machine *machine, enum wire_role bef
         return;
     }
     check_doomed(sim, machine);
+    sim_level_step(sim, machine);
     const struct replica *replica = node_replica(machine->node);
     if (replica_role(replica) != before && replica_role(replica) == WIRE_ROLE_LEADER) {
         sim->stats.elections++;
@@ -305,7 +307,7 @@ void sim_destroy(struct sim *sim) {
 
 static void write_history(const struct sim *sim) {
     FILE *file = fopen(sim->options.history, "w");
-    if (sim->access != NULL) sim_access_mark_refusals(sim->access, sim->recorder.history);
+    sim_mark_refusals(sim);
     bool well = file != NULL && history_write(sim->recorder.history, file);
     if (file != NULL) well &= fclose(file) == 0;
     if (!well) fprintf(stderr, "sim: cannot write %s\n", sim->options.history);
