@@ -208,6 +208,10 @@ bool service_admit_caller(struct service *service, uint64_t endpoint, struct wir
         return admit_anybody(service, endpoint, request, caller);
     if (request->op == WIRE_OP_LOCAL_BACKUP)
         return admit_to_local_backup(service, endpoint, request, caller);
+    if (request->op == WIRE_OP_INIT && caller->denial != 0) { // no leader could tell it more
+        service_deny(service, endpoint, request, caller, caller->denial);
+        return false;
+    }
     return service->hooks->admit(service->context, endpoint, request, caller);
 }
 
