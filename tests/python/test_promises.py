@@ -77,6 +77,13 @@ class Promises(Cancelling):
                     event = watch.next(TIMEOUT_S)
                 self.assertEqual(event.value, b"after")
 
+    def test_a_plain_write_recalls_the_cache(self):
+        with self.connect() as reader:
+            for value in ("1", "2", "3"):
+                self.assertIs(reader.get_cached("limit", ttl=600), reader.get_cached("limit", ttl=600))
+                self.cluster.conclave("put", "limit", value)
+                self.assertEqual(reader.get_cached("limit", ttl=600).value, value.encode())
+
     def restart(self, *numbers):
         self.cluster.kill(*numbers)
         self.cluster.start(*numbers)
