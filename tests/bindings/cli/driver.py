@@ -1,6 +1,7 @@
 """The driver of `conclave lock` and `conclave elect`. tests/bindings/README.md has the protocol.
 
 A lock is held while its command runs. The end of that command, without a release, is the notice of a loss."""
+import ctypes
 import fcntl
 import json
 import os
@@ -101,7 +102,9 @@ class Hold:
         if not (line := self.process.stdout.readline()):
             raise Refused(self.process.wait())
         process, token = map(int, line.split())
-        self._command, self.fence = os.pidfd_open(process), f"{self._name}={token}"
+        # A Python that was built with old headers lacks os.pidfd_open().
+        self._command, self.fence = ctypes.CDLL(None).pidfd_open(process, 0), f"{self._name}={token}"
+        assert self._command >= 0
         threading.Thread(target=self._report_loss, daemon=True).start()
         return dict(token=token)
 
