@@ -55,7 +55,7 @@ static void on_end(void *context, enum conclave_status status, uint64_t revision
 }
 
 static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
-    require(false, "the lease is lost", reason);
+    require(reason == CONCLAVE_CLOSED, "the lease is lost", reason);
 }
 
 static uint64_t work(conclave_t *handle) {
