@@ -1,4 +1,5 @@
 """With no option beyond those that it needs, a command does what it says, and its status tells the truth."""
+
 import json
 import re
 import resource
