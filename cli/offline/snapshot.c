@@ -109,7 +109,8 @@ static struct backup_target target_of(const struct config *config, bool drop_lea
                                    .segment_bytes = node->segment_bytes,
                                    .segment_count = node->segment_count,
                                    .drop_leases = drop_leases,
-                                   .user = config->security.user};
+                                   .user = config->security.user,
+                                   .mark = config_is_secure(config) ? secure_mark_set : NULL};
     for (uint32_t i = 0; i < node->node_count; i++) target.nodes[i] = node->nodes[i].id;
     return target;
 }
@@ -154,11 +155,6 @@ static enum exit_status restore_prepared(const struct cli *cli, struct restore *
     const struct recovery_plan plan = choices_make_plan(&loss);
     enum recovery_result result = backup_restore(&r->reader, &r->target, plan, &r->summary, error);
     if (result != RECOVERY_DONE) return read_failed(r->path, result, error);
-    int failure = config_is_secure(config) ? secure_mark_set(config->data_dir) : 0;
-    if (failure != 0)
-        return fail_with(EXIT_SYSTEM, "system",
-                         "%s cannot be marked as secure: %s. Remove it, and repeat the command.",
-                         config->data_dir, strerror(failure));
     print_restored(r);
     if (config_is_secure(config) && !loss.given.revokes) undone_list_revocations(&loss);
     undone_tell(&loss, &plan);

@@ -53,6 +53,8 @@ struct backup_target { // the first node of the new cluster
     uint32_t groups, segment_bytes, segment_count;
     bool drop_leases, bft;
     const char *user; // who gets a directory that root creates
+    // Runs before a node can start from the directory, and returns 0 or an errno. May be NULL.
+    int (*mark)(const char *directory);
 };
 struct backup_reader {
     const struct backup_header *header; // the start of the mapped file

@@ -136,6 +136,11 @@ static void close_group(struct restored_group *current) {
     if (current->disk != NULL) current->disk->ops->close(current->disk);
 }
 
+static bool mark_directory(const struct restoring *r) {
+    int failure = r->target->mark != NULL ? r->target->mark(r->target->directory) : 0;
+    return failure == 0 || cannot_restore(r, strerror(failure));
+}
+
 static bool restore_groups(const struct restoring *r) {
     struct restored_group first, other;
     struct leftovers leftovers[RECOVERY_GROUPS_MAX];
@@ -144,7 +149,7 @@ static bool restore_groups(const struct restoring *r) {
     ownership_create(r->target->directory, r->target->user);
     for (uint32_t i = 0; i < r->target->groups; i++)
         leftovers_begin(&leftovers[i], recovery_group_directory(r->target->directory, i, path));
-    bool good = begin_group(r, 0, &first);
+    bool good = begin_group(r, 0, &first) && mark_directory(r);
     for (uint32_t group = 1; good && group < r->target->groups; group++) {
         good = begin_group(r, group, &other) && finish_group(r, group, &other);
         close_group(&other);

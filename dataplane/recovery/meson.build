@@ -6,7 +6,7 @@ if server
     'backup_state.c', 'first_number.c', 'old_gateways.c', 'ownership.c',
     include_directories: recovery_includes, dependencies: [machine_dep, storage_dep, registry_format_dep])
   recovery_dep = declare_dependency(link_with: recovery_lib, include_directories: recovery_includes,
-    dependencies: [machine_dep, storage_dep])
+    dependencies: [machine_dep, storage_dep, registry_format_dep])
 endif
 # For `conclave`, which has no state machine.
 backup_plain_dep = declare_dependency(sources: [backup_sources, files('backup_plain.c'), backup_crc_plain_source],

@@ -187,7 +187,7 @@ class Permissions(BackupTest):
 
     def test_an_unapplied_change_leaves_only_administrators(self):
         fill(self.cluster, 4)  # so that a snapshot has the identity
-        self.cluster.conclave("identity", "remove", "nightly")
+        self.cluster.conclave("identity", "set", "nightly")
         self.restart_alone()
         self.assert_refused(try_rescue(self.cluster, 1, options=self.using("nightly")), "an administrator's")
         self.rescue(self.cluster, 1)
@@ -253,23 +253,23 @@ class Choices(BackupTest):
         backup = cluster.folder / "it's $HOME"
         cluster.conclave("snapshot", "save", backup)
         commands = self.offered(cluster, *self.restore_words(cluster, backup))
-        self.assertEqual([words[5:] for words in commands], [["--lock-delay", "1d1m"], ["--lock-delay", "0s"]])
+        self.assertEqual([words[-2:] for words in commands], [["--lock-delay", "1d1m"], ["--lock-delay", "0s"]])
         self.assertFalse(cluster.data(1).exists())
         self.assertIn("Versions, counters and decisions are back at 20", cluster.run(*commands[0]).stderr)
         cluster.start()
         for name in "abcdef":
             self.assertEqual(cluster.run("lock", name, "--try", "--detach").returncode, HELD)
-        waiter = self.enterContext(Process(program(CONCLAVE), "lock", "a", "--", "true", env=cluster.variables()))
-        eventually(lambda: "waiting" in cluster.run("holders", "a").stdout)
-        self.assertRegex(cluster.conclave("cluster", "open-locks"), r"^skipped=1d\S* group=0\nskipped=1d\S* group=1$")
+        waiter = Process(program(CONCLAVE), "lock", "a", "--", "true", env=cluster.variables())
+        eventually(lambda: cluster.run("queue", "a").stdout, "the waiter")
+        self.assertRegex(cluster.conclave("cluster", "open-locks"), r"^skipped=2\dh\S* group=0\nskipped=2\dh\S* group=1$")
         self.assertEqual(waiter.wait(), 0)
         for name in "abcdef":
             cluster.conclave("lock", name, "--try", "--detach")
 
         cluster.kill()
         commands = self.offered(cluster, "cluster", "recover", cluster.data(1))
-        self.assertEqual(commands[0][3:], ["--lock-delay", "1d1m", "--yes"])
-        cluster.conclave(*commands[0][:4], "400d", "--yes")  # leases can be that long
+        self.assertEqual(commands[0][-3:], ["--lock-delay", "1d1m", "--yes"])
+        cluster.conclave(*commands[0][:-2], "400d", "--yes")  # leases can be that long
         cluster.start()
         self.assertEqual(cluster.run("lock", "new", "--try", "--detach").returncode, HELD)
 
@@ -315,8 +315,8 @@ class Choices(BackupTest):
         # Without conclave-tools, the UID comes from a snapshot or from the log.
         alone = shutil.copy(program(CONCLAVE), cluster.folder)
         for name, options, status in (backup, [], REFUSED), ("own", ["--without-leader"], 0), ("own", [], 0):
-            variables = {"PATH": "/nonexistent", **cluster.variables()}
-            saving = Process(alone, "snapshot", "save", name, *options, env=variables, cwd=cluster.folder)
+            words = "env", "PATH=/nonexistent", alone, "snapshot", "save", name, *options
+            saving = Process(*words, env=cluster.variables(), cwd=cluster.folder)
             self.assertEqual(saving.wait(), status, saving.log())
         self.assertEqual(backup.read_bytes(), before)
 

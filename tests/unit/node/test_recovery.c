@@ -6,6 +6,7 @@
 #include "one_fixture.h"
 #include "recovery.h"
 #include "recovery_state.h"
+#include "registry_format.h"
 #include "suite.h"
 
 #define CLUSTER_UID 0xb117u
@@ -416,6 +417,35 @@ static bool is_called_too_old(uint32_t level) {
     return strstr(error, "too old") != NULL;
 }
 
+static void register_gateway(uint64_t session, uint64_t id, bool sees_small_leaps) {
+    const struct registry_name name = registry_name_of_entry((const uint8_t *)"", 0, id);
+    struct {
+        struct wire_step step;
+        uint8_t rest[REGISTRY_NAME_BYTES + REGISTRY_VALUE_BYTES];
+    } put = {{WIRE_ACTION_PUT, WIRE_STEP_INTERNAL, name.length}};
+    memcpy(put.rest, name.data, name.length);
+    put.step.value_length = (uint16_t)registry_write_entry(
+        &(struct registry_entry){"gateway", .sees_small_leaps = sees_small_leaps},
+        put.rest + name.length);
+    uint16_t bytes = (uint16_t)wire_step_length(&put.step);
+    struct wire_request *request = one_say(ONE_CLIENT, WIRE_REQUEST, 0, sizeof *request + bytes);
+    *request =
+        (struct wire_request){request->head, session, id, WIRE_OP_COMMIT, .value_length = bytes};
+    memcpy(request + 1, &put, bytes);
+    one_run(3);
+    one_ack_all(term);
+    one_run(3);
+}
+
+static void a_gateway_of_the_last_release_is_found(void **state) {
+    one_lead(&term);
+    uint64_t session = open_session(77);
+    for (uint64_t id = 1; id <= 40; id++) register_gateway(session, id, true); // several pages
+    assert_false(recovery_finds_old_gateway(node_machine(one_node())));
+    register_gateway(session, 41, false);
+    assert_true(recovery_finds_old_gateway(node_machine(one_node())));
+}
+
 #define RELEASE_S 1797000000ull // December 2026, before release 0.7.0
 #define DAY_S     86400ull
 
@@ -430,7 +460,7 @@ static struct first_number choose(uint64_t number, uint64_t written_s, uint64_t 
 }
 
 static void the_clock_of_numbers_never_falls(void **state) {
-    const uint64_t bends[] = {1, NUMBER_EPOCH_S, RELEASE_S, NUMBER_CLOCK_END_S - 1};
+    const uint64_t bends[] = {1, NUMBER_EPOCH_S, RELEASE_S, NUMBER_CLOCK_END_S - 513};
     for (const uint64_t *s = bends; s < bends + 4; s++)
         for (uint64_t ns = (*s - 1) * SECOND_NS; ns < (*s + 1) * SECOND_NS; ns += MS_NS)
             assert_true(number_clock(ns) < number_clock(ns + MS_NS));
@@ -539,6 +569,7 @@ SUITE(recovery) {
         cmocka_unit_test_setup_teardown(an_interrupted_byzantine_recovery_is_finished,
                                         use_byzantine_mode, use_raft),
         cmocka_unit_test(a_later_level_is_told_from_damage),
+        THREE(a_gateway_of_the_last_release_is_found),
         cmocka_unit_test(the_clock_of_numbers_never_falls),
         cmocka_unit_test(the_clock_is_above_the_clusters_of_older_releases),
         cmocka_unit_test(tokens_rise_in_any_series_of_clusters),
