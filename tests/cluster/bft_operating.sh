@@ -50,7 +50,7 @@ cluster_stop 1 2 3 4
 refuses "protocol = bft" start_with '/^protocol\|^key =/d'
 refuses "needs all nodes" "$BIN/dataplane/conclaved" --config node1.ini --first-start
 refuses "cannot change" conclave cluster recover data1 --yes --nodes 1
-refuses "needs certificates" start_with '/^pre_shared/d'
+refuses "needs certificates" start_with '/^pre_shared/d; s/^credentials/secret/'
 refuses "another node" start_with 's|node-1/voter|node-2/voter|'
 refuses "cannot change" start_with 's/4@/5@/'
 
