@@ -159,12 +159,13 @@ static inline struct handle_guard handle_guard_take(conclave_t *handle) {
         (void)background_revive(handle->background);
         return (struct handle_guard){.background = handle->background};
     }
+    pthread_t self = pthread_self(), none = 0;
+    bool is_nested = atomic_load_explicit(&handle->user, memory_order_relaxed) == self;
+    if (is_nested && standby_depth(standby) > 0) return (struct handle_guard){};
     if (standby_is_shared(standby) && background_is_own_thread(standby->lock)) { // in on_lost
         background_lock(standby->lock);
         return (struct handle_guard){.background = standby->lock};
     }
-    pthread_t self = pthread_self(), none = 0;
-    bool is_nested = atomic_load_explicit(&handle->user, memory_order_relaxed) == self;
     if (!is_nested && !atomic_compare_exchange_strong(&handle->user, &none, self)) {
         atomic_store(&handle->contested, true);
         return (struct handle_guard){.refused = true};

@@ -4,7 +4,7 @@
 
 #include "handle.h"
 
-#define PATIENCE_PARTS    4u          // of a lease's slack, after which a round is overdue
+#define SLACK_PARTS       4u          // of a lease's slack, after which a round is overdue
 #define DEPUTY_OPERATIONS 256u        // more renewals wait for a moment
 #define DEPUTY_ROUND_NS   (5 * MS_NS) // conclave_close() can't interrupt the wait for a packet
 
@@ -64,7 +64,7 @@ static void cover_handle(conclave_t *handle, bool is_overdue, struct standby_rou
     struct engine *engine = deputy ? deputy->engine : NULL;
     if (deputy) {
         handle_enter(deputy);
-        // Answers that the deputy takes now are judged by this time.
+        // A lease that is overdue by now must stay lost, whatever the deputy receives.
         (void)engine_cover(handle->engine, is_overdue ? engine : NULL, handle_now_ns());
         conclave_process(deputy);
     }
@@ -85,7 +85,7 @@ static void cover_handle(conclave_t *handle, bool is_overdue, struct standby_rou
 static uint64_t overdue_ns(const conclave_t *handle) {
     if (!owner_is_here(&handle->owner) || atomic_load(&handle->abandoned)) return UINT64_MAX;
     uint64_t due_ns = atomic_load_explicit(&handle->holder_due_ns, memory_order_relaxed);
-    return due_ns == UINT64_MAX ? due_ns : due_ns + handle->standby->patience_ns;
+    return due_ns == UINT64_MAX ? due_ns : due_ns + handle->standby->timeout_ns;
 }
 
 static void run_standby_round(conclave_t *ring, struct standby_round *round) {
@@ -98,7 +98,7 @@ static void run_standby_round(conclave_t *ring, struct standby_round *round) {
         bool is_overdue = time_ns <= now_ns;
         bool has_work = handle->deputy && engine_has_operations(handle->deputy->engine);
         round->next_ns =
-            min_u64(round->next_ns, is_overdue ? now_ns + standby->patience_ns : time_ns);
+            min_u64(round->next_ns, is_overdue ? now_ns + standby->timeout_ns : time_ns);
         if (is_overdue && !revoke_bias(standby))
             round->next_ns = min_u64(round->next_ns, now_ns + MS_NS);
         else if (is_overdue || (has_work && time_ns != UINT64_MAX))
@@ -123,10 +123,10 @@ void standby_note_opened(void *context, uint64_t renew_ns, uint64_t slack_ns, bo
     struct standby *standby = handle->standby;
     if (handle->is_polled || !standby->lock) return;
     background_lock_to_read(standby->lock);
-    uint64_t patience_ns = max_u64(slack_ns / PATIENCE_PARTS, 1);
-    if (standby->patience_ns == 0 || patience_ns < standby->patience_ns ||
+    uint64_t timeout_ns = max_u64(slack_ns / SLACK_PARTS, 1);
+    if (standby->timeout_ns == 0 || timeout_ns < standby->timeout_ns ||
         (is_only && handle->next == handle))
-        standby->patience_ns = patience_ns;
+        standby->timeout_ns = timeout_ns;
     if (renew_ns < atomic_load(&handle->holder_due_ns))
         atomic_store(&handle->holder_due_ns, renew_ns);
     if (overdue_ns(handle) < standby->sleeps_until_ns) background_wake_standby(standby->lock);
@@ -143,7 +143,7 @@ bool standby_start(conclave_t *handle) {
     return standby->lock && background_start_standby(standby->lock, run_standby);
 }
 
-// Taking the guard waits for an on_lost on another thread, which would look like one on this thread.
+// The guard waits for an on_lost on another thread, which would look like one on this thread.
 static bool is_inside_callback(conclave_t *handle) {
     __attribute__((cleanup(handle_guard_release), unused)) struct handle_guard guard =
         handle_guard_take(handle);

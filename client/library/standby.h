@@ -1,7 +1,7 @@
 // The standby thread keeps the leases of a ring of handles alive while nobody drives the ring,
-// because the program works or a callback blocks. It starts with the first lease, unless the handles
-// are `polled`. It sleeps until a round is overdue. Then it opens a *deputy* for each handle that
-// needs one, and runs engine_cover(). Losses go to the threads of background.h.
+// because the program works or a callback blocks. It starts with the first lease, unless the
+// handles are `polled`. It sleeps until a round is overdue. Then it opens a *deputy* for each
+// handle that needs one, and runs engine_cover(). Losses go to the threads of background.h.
 //
 // For that it needs the ring's lock. A ring without `background` has a biased lock, so that a
 // program that drives its handles in time pays for no atomic operation:
@@ -21,11 +21,11 @@ struct standby { // one for each ring
     _Atomic uint32_t depth;
     atomic_bool is_reading; // like `depth`, for calls with a const handle
     atomic_bool is_shared;
-    atomic_bool has_loop;      // the program drives the ring, and expects callbacks on its thread
-    struct background *lock;   // NULL: the ring has neither `background` nor had a lease
-    bool is_biased;            // the program may still be in a call without the lock
-    uint64_t patience_ns;      // a round may be this late. 0: no lease has opened
-    uint64_t sleeps_until_ns;  // of the thread
+    atomic_bool has_loop;     // the program drives the ring, and expects callbacks on its thread
+    struct background *lock;  // NULL: the ring has neither `background` nor had a lease
+    bool is_biased;           // the program may still be in a call without the lock
+    uint64_t timeout_ns;      // a round may be this late. 0: no lease has opened
+    uint64_t sleeps_until_ns; // of the thread
 };
 
 // Under the guard, before a lease opens. False: errno says why there is no thread.

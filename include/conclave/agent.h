@@ -113,8 +113,8 @@ enum conclave_agent_operation {
     // new key), SEQUENTIAL, lease or ttl_ms]: revision, version, and name if it is sequential
     // (conclave_key_put)
     CONCLAVE_AGENT_PUT = 11,
-    // name [item (a fence), IF_REVISION with revision or IF_VERSION with version]: revision, version
-    // (conclave_key_delete)
+    // name [item (a fence), IF_REVISION with revision or IF_VERSION with version]:
+    // revision, version (conclave_key_delete)
     CONCLAVE_AGENT_DELETE = 12,
     CONCLAVE_AGENT_ADD = 13,       // name, addend [item (a fence)]: sum, revision (conclave_add)
     // steps: succeeded, step, results, listed, count, revision (conclave_transact)

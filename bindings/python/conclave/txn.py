@@ -1,5 +1,7 @@
 """The parts of a transaction, for Client.transaction() and Client.commit().
 
+For example:
+
     from conclave import txn
 
     outcome = client.transaction(
@@ -8,6 +10,7 @@
         failure=[txn.get("config")],
     )
 """
+
 from __future__ import annotations
 
 from dataclasses import dataclass

@@ -6,9 +6,9 @@
 //   - returns unused grants that are closed or wanted, so that renewed leases block nobody.
 //
 // A tick may be in the middle of a callback, so nothing here frees a lease or a grant. It only
-// moves deadlines and marks losses. The engine keeps its own timers and counts, so when it is driven
-// again, it renews at once and finds out the same. That renewal also tells the leader where to send
-// notices.
+// moves deadlines and marks losses. The engine keeps its own timers and counts, so when it is
+// driven again, it renews at once and finds out the same. That renewal also tells the leader where
+// to send notices.
 #include "private.h"
 
 #define COVER_RETRY_NS (10 * MS_NS) // if the deputy has no room, or does not exist
