@@ -9,18 +9,18 @@ using namespace Conclave;
 void work();
 
 void guards_that_end_at_once(Client &client, PolledClient &polled) {
-    client.lock("x").value();                         // Keep it in a variable
-    *client.lock("x");                                // Keep it in a variable
-    client.elect("x", "").value();                    // Keep it in a variable
-    client.lease("x").value();                        // Keep it in a variable
-    client.lock("x");                                 // keep it in a variable
-    client.watch("x", {}, [](auto) {}).value();       // Keep it in a variable
-    polled.batch();                                   // Keep it in a variable
+    client.lock("x").value();                   // Keep it in a variable
+    *client.lock("x");                          // Keep it in a variable
+    client.elect("x", "").value();              // Keep it in a variable
+    client.lease("x").value();                  // Keep it in a variable
+    client.lock("x");                           // keep it in a variable
+    client.watch("x", {}, [](auto) {}).value(); // Keep it in a variable
+    polled.batch();                             // Keep it in a variable
 }
 
 void futures(std::future<Result<Lock>> &result, std::future<Lock> &lock) {
-    result.get();             // keep it in a variable
-    lock.get();               // Keep it in a variable
+    result.get(); // keep it in a variable
+    lock.get();   // Keep it in a variable
 }
 
 bool correct_code(Client &client, const Lease &lease, std::vector<Result<Lock>> &all) {

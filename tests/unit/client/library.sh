@@ -16,7 +16,9 @@ declared=$(cc -E -P -I "$include" -include conclave/access.h -include conclave/a
 [ "$(printf '%s\n' "$declared" | wc -l)" -gt 50 ] || { echo "the headers declare hardly anything"; failed=1; }
 # A function with a sized struct has only its numbered symbol. The private ones are for libconclave-dpdk and Java.
 sized=$(printf '%s\n' "$declared" | sed -n 's/_v[12]$//p')
-declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open,keep_code} | grep -vxF "$sized" | sort)
+# Compiled programs of 0.8.0 call the symbols of client/library/released.c.
+released=(conclave_key_{put,delete}{,_start}_v1)
+declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open,keep_code} "${released[@]}" | grep -vxF "$sized" | sort)
 same "declared (<) and exported by the shared library (>)" "$declared" \
     "$(nm -D --defined-only "$shared" | awk '$2 == "T" {sub(/@.*/, "", $3); print $3}' | sort)"
 same "declared (<) and seen in the static library (>)" "$declared" \

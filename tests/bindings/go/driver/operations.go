@@ -153,7 +153,8 @@ func (c *command) nextLeader(observer *conclave.Observer) (fields, error) {
 			return fields{"found": false}, observer.Err()
 		}
 		return fields{
-			"found": true, "known": !leader.Unknown, "token": leader.Token, "value": hexBytes(leader.Value),
+			"found": true, "known": !leader.Unknown,
+			"token": leader.Token, "value": hexBytes(leader.Value),
 		}, nil
 	case <-time.After(duration(*c.WaitMs)):
 		return fields{"found": false}, nil

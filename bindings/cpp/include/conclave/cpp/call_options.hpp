@@ -174,7 +174,7 @@ class PutOptions : public WriteOptions<PutOptions> {
     PutOptions() noexcept : WriteOptions(CONCLAVE_AGENT_PUT) {}
 
     /// Compare and swap: write only if the key's last change has this revision, such as
-    /// Entry::modified, and otherwise fail with ErrorKind::Conflict. With 0, it writes only a new key.
+    /// Entry::modified, and otherwise fail with ErrorKind::Conflict. With 0, the key must be new.
     PutOptions &if_revision(std::uint64_t revision) noexcept { return compare_revision(revision); }
     /// The same for the key's version, which comes again after a deletion or a restore.
     PutOptions &if_version(std::uint64_t version) noexcept { return compare(version); }
@@ -195,7 +195,9 @@ class EraseOptions : public WriteOptions<EraseOptions> {
     EraseOptions() noexcept : WriteOptions(CONCLAVE_AGENT_DELETE) {}
 
     /// As PutOptions::if_revision().
-    EraseOptions &if_revision(std::uint64_t revision) noexcept { return compare_revision(revision); }
+    EraseOptions &if_revision(std::uint64_t revision) noexcept {
+        return compare_revision(revision);
+    }
     /// As PutOptions::if_version().
     EraseOptions &if_version(std::uint64_t version) noexcept { return compare(version); }
 };
