@@ -213,7 +213,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "gateway/zookeeper/tree": ("changes.h record.h", "gateway/core/common gateway/core/commit gateway/zookeeper/jute"),
     "gateway/zookeeper/service": ("", "gateway/core/common gateway/serve gateway/core/commit gateway/core/cluster "
                                       "gateway/core/flow gateway/zookeeper gateway/zookeeper/tree"),
-    "tools/import/shared": ("console.h differences.h key_walk.h report.h room.h scratch.h target.h writer.h",
+    "tools/import/shared": ("console.h differences.h earlier.h key_walk.h report.h room.h scratch.h target.h writer.h",
                               f"{PUBLIC} protocol/wire cli/base gateway/core/common gateway/core/mirror"),
     "tools/import/etcd": ("from_etcd.h", f"{PUBLIC} protocol/wire tools/remote cli/import gateway/core/common "
                                            "tools/import/shared"),

@@ -76,18 +76,19 @@ static enum group_state examine_empty(struct founding *founding, struct fanout *
 }
 
 static enum group_state examine_group(struct founding *founding, struct fanout *fanout) {
-    const struct fanout_node *witness = NULL;
+    const struct fanout_node *with_data = NULL;
     bool serves = false;
     EACH_NODE(fanout, one) {
-        if (shows_data(one) && (!witness || one->health.birth != 0)) witness = one;
+        if (shows_data(one) && (!with_data || one->health.birth != 0)) with_data = one;
         serves |=
             node_answered(one) && one->node.leader == one->node.node && one->health.level != 0;
     }
-    if (!witness) return examine_empty(founding, fanout);
+    if (!with_data) return examine_empty(founding, fanout);
     if (founding->has_ordered)
         (void)block(founding, "The new cluster has no leader yet: see conclave status.");
     else
-        (void)block(founding, "The cluster exists already, as node %u shows.", witness->node.node);
+        (void)block(founding, "The cluster exists already, as node %u shows.",
+                    with_data->node.node);
     return serves ? GROUP_SERVES : GROUP_HAS_DATA;
 }
 

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "keyring.h"
+#include "handshaker.h"
 
 static bool has_file(const char *directory, const char *name) {
     char path[PATH_MAX];

@@ -2,8 +2,8 @@
 // its [security] does not serve the data to anybody.
 //
 // The mark is an empty file, which release 0.8.0 ignores. That release sets no mark, but its secure
-// nodes leave the keys of their tickets. `directory` is the node's data_dir: one mark stands for all
-// groups.
+// nodes leave the keys of their tickets. `directory` is the node's data_dir: one mark stands for
+// all groups.
 #ifndef CONCLAVE_SECURE_MARK_H
 #define CONCLAVE_SECURE_MARK_H
 

@@ -16,9 +16,9 @@ bool start_check_security(const struct config *config, char why[START_CHECK_BYTE
                  "secret, so anybody could read that data. Put the section back. To make the node "
                  "open on purpose, set [security] open = on%s",
                  config->data_dir,
-                 mark == SECURE_MARK_SET
-                     ? ", and delete the file '" SECURE_MARK_FILE "' in that directory"
-                     : "");
+                 mark == SECURE_MARK_SET ? ", and delete the file '" SECURE_MARK_FILE
+                                           "' in that directory"
+                                         : "");
         return false;
     }
     if (config->security.is_open || config_is_local(config)) return true;

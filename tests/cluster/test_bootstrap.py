@@ -1,4 +1,5 @@
 """A cluster never guesses that it is new: empty nodes wait for `conclave cluster init`, or for a restore."""
+
 import unittest
 
 from harness.cluster import Cluster
@@ -11,6 +12,7 @@ BYZANTINE = dict(secure=True, options=["--protocol", "bft"])
 
 
 class Bootstrap(unittest.TestCase):
+
     def waiting(self, size, **options):
         return self.enterContext(Cluster(size, bootstrap=False, **options))
 
@@ -38,7 +40,7 @@ class Bootstrap(unittest.TestCase):
             cluster.erase(number)
         cluster.start()
 
-    def check_life(self, cluster):
+    def check_founding_and_loss(self, cluster):
         backup = cluster.folder / "backup"
         self.init(cluster)
         cluster.conclave("put", "saved", "value")
@@ -56,10 +58,10 @@ class Bootstrap(unittest.TestCase):
         eventually(lambda: "bootstrap_off" not in cluster.findings())
 
     def test_lost_disks_wait_for_a_restore(self):
-        self.check_life(self.waiting(3, groups=2, secure=True))
+        self.check_founding_and_loss(self.waiting(3, groups=2, secure=True))
 
     def test_the_byzantine_mode(self):
-        self.check_life(self.waiting(4, **BYZANTINE))
+        self.check_founding_and_loss(self.waiting(4, **BYZANTINE))
 
     def test_no_order_counts_while_a_member_with_data_is_down(self):
         cluster = self.waiting(3)

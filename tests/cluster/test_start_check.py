@@ -1,4 +1,5 @@
 """A node refuses a start that would lose security or durability by omission."""
+
 import re
 import subprocess
 import tempfile

@@ -72,8 +72,11 @@ class Cluster(CommandLine):
     a secret. Without `bootstrap`, they wait for `conclave cluster init`, as by default.
     """
 
-    def __init__(self, size=1, settings="", groups=1, secure=False, options=(), folder=None, build=None, bootstrap=True):
-        self.folder, self._owns_folder = Path(folder or tempfile.mkdtemp(prefix="cluster.", dir=temporary_disk())), not folder
+    def __init__(
+        self, size=1, settings="", groups=1, secure=False, options=(), folder=None, build=None, bootstrap=True
+    ):
+        self.folder = Path(folder or tempfile.mkdtemp(prefix="cluster.", dir=temporary_disk()))
+        self._owns_folder = not folder
         self.build, self.nodes, self._runs = build, {}, []
         first = free_ports(size * groups)
         self.ports = {number + 1: first + number * groups for number in range(size)}
@@ -152,7 +155,7 @@ class Cluster(CommandLine):
         shutil.rmtree(self.data(number))
 
     def restore(self, backup, *options):
-        """Kills all nodes, and starts them with the data of a backup. By default, locks are open and credentials stay."""
+        """Kills all nodes, and starts them from a backup. By default, locks are open and credentials stay."""
         if "--lock-delay" not in options:
             options += "--lock-delay", "0s"
         if "--revoke-credentials" not in options and "--keep-credentials" not in options:

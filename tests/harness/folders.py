@@ -1,4 +1,5 @@
 """Where tests keep the data of their nodes."""
+
 import subprocess
 import tempfile
 from functools import cache
