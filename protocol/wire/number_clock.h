@@ -36,8 +36,8 @@ static_assert(NUMBER_CLOCK_END_S > 3408220800ull, "the clock runs until the year
 // Below this, numbers do not come from a date: small_numbers, or the first releases.
 #define NUMBER_SMALL_MAX 1000000000000000ull
 
-// Where a cluster begins that must stay above `token` (0: none). The clock is above every token that
-// it has passed, and all later ones of that cluster. It is 0 with small numbers.
+// Where a cluster begins that must stay above `token` (0: none). The clock is above every token
+// that it has passed, and all later ones of that cluster. It is 0 with small numbers.
 static inline uint64_t number_above(uint64_t token, uint64_t clock) {
     return token > clock ? token + NUMBER_ABOVE_MARGIN : clock;
 }

@@ -1,6 +1,6 @@
-// The key that has the name of a program's lock (sim_program.h). Readers cache it as recipes/cache.c
-// does, and programs write it without any lock. Checked at once, against the first node that applies
-// each entry:
+// The key that has the name of a program's lock (sim_program.h). Readers cache it as the library
+// does, and programs write it without any lock. Checked at once, against the first node that
+// applies each entry:
 //   - a reader that finds a value under the token of its marked grant has the key's present one;
 //   - no mark succeeds while the feature level is held.
 // The exceptions to the first rule are those of rule 4 in check_holds.c. The reference model checks

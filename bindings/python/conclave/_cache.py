@@ -4,6 +4,7 @@ if the grant was marked before: the cluster then changes the key only after the 
 A hit is served on the caller's thread. Everything else takes one of a limited number of permits. The readers of a key
 share one permit, and so do its writers, so a key that is blocked does not stop the others.
 """
+
 from __future__ import annotations
 
 import collections
