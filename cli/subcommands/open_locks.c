@@ -29,7 +29,8 @@ static int run_open_locks(struct cli *cli, const struct words *words) {
         if (status != CONCLAVE_OK) break;
         struct cell *cells = records_add(&records);
         cell_number(&cells[SKIPPED], left_ms);
-        if (conclave_groups(cli->handle) > 1) cell_number(&cells[GROUP], conclave_group(cli->handle));
+        if (conclave_groups(cli->handle) > 1)
+            cell_number(&cells[GROUP], conclave_group(cli->handle));
     } while (cli_next_group(cli));
     cli_print(&records, json_object(), "groups");
     return status == CONCLAVE_OK ? EXIT_DONE : (int)opening_failed(cli, status);

@@ -71,6 +71,7 @@ class BackupTest(unittest.TestCase):
 
 
 class WithoutLeader(BackupTest):
+
     def test_the_backup_is_marked_and_needs_an_option(self):
         cluster = self.enterContext(Cluster(3))
         cluster.conclave("put", "key", "1")
@@ -261,7 +262,8 @@ class Choices(BackupTest):
             self.assertEqual(cluster.run("lock", name, "--try", "--detach").returncode, HELD)
         waiter = Process(program(CONCLAVE), "lock", "a", "--", "true", env=cluster.variables())
         eventually(lambda: cluster.run("queue", "a").stdout, "the waiter")
-        self.assertRegex(cluster.conclave("cluster", "open-locks"), r"^skipped=2\dh\S* group=0\nskipped=2\dh\S* group=1$")
+        opened = cluster.conclave("cluster", "open-locks")
+        self.assertRegex(opened, r"^skipped=2\dh\S* group=0\nskipped=2\dh\S* group=1$")
         self.assertEqual(waiter.wait(), 0)
         for name in "abcdef":
             cluster.conclave("lock", name, "--try", "--detach")

@@ -66,6 +66,7 @@ class NewCluster(unittest.TestCase):
 
 
 class SmallNumbers(unittest.TestCase):
+
     def test_they_need_a_token_and_stay_small_through_a_restore_and_a_recovery(self):
         with Cluster(1, "[cluster]\nsmall_numbers = on") as cluster:
             tokens, backup = [token(cluster)], cluster.folder / "backup"

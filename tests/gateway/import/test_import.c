@@ -94,7 +94,8 @@ static void room_is_counted_as_the_nodes_count_it(void **state) {
 // letter also says when the key was created. A record covers the keys up to `recorded`.
 static bool finds_deleted(const char *keys, char recorded) {
     struct earlier earlier = {.records = g_array_new(FALSE, FALSE, sizeof(struct earlier_record))};
-    g_array_append_vals(earlier.records, &(struct earlier_record){{"in/", 3}, (uint64_t)recorded}, 1);
+    g_array_append_vals(earlier.records, &(struct earlier_record){{"in/", 3}, (uint64_t)recorded},
+                        1);
     for (; *keys != 0; keys++)
         earlier_note(&earlier, bytes_of_text("in/key"), (uint64_t)g_ascii_tolower(*keys),
                      g_ascii_isupper(*keys));

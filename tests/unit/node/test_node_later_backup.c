@@ -25,13 +25,14 @@ static uint64_t cluster_uid;
 
 // As a node of that release serves it.
 static void make_stream(uint32_t format, uint32_t level) {
-    stream = (__typeof__(stream)){{SNAPSHOT_HEAD},
-                                  {format, TABLES_FIRST},
-                                  {SNAPSHOT_CLUSTER},
-                                  {.level = level, .cluster_uid = cluster_uid, .seen = {{.reserved = level}}},
-                                  {0x5754454e, sizeof stream.content},
-                                  {1, 2},
-                                  {SNAPSHOT_END}};
+    stream = (__typeof__(stream)){
+        {SNAPSHOT_HEAD},
+        {format, TABLES_FIRST},
+        {SNAPSHOT_CLUSTER},
+        {.level = level, .cluster_uid = cluster_uid, .seen = {{.reserved = level}}},
+        {0x5754454e, sizeof stream.content},
+        {1, 2},
+        {SNAPSHOT_END}};
     stream.cluster.level = SNAPSHOT_MASK_LEVEL; // for the hash
     const void *const units[] = {&stream.head, &stream.next, &stream.unknown, &stream.end};
     for (uint32_t i = 0; i < 3; i++)
@@ -61,7 +62,8 @@ static void assert_checked_but_not_restored(const char *unchecked) {
     assert_true(summary.is_unread[0]);
     snprintf(data, sizeof data, "%s/data", directory);
     const struct backup_target target = {.directory = data, .groups = 1};
-    assert_int_equal(backup_prepare_restore(&(struct backup_reader){}, path, &target, &(struct backup_summary){}, error),
+    assert_int_equal(backup_prepare_restore(&(struct backup_reader){}, path, &target,
+                                            &(struct backup_summary){}, error),
                      RECOVERY_FAILED);
     assert_says(error, "later release");
     assert_int_equal(access(data, F_OK), -1);

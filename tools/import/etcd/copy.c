@@ -20,7 +20,7 @@ static void on_key(void *context, const struct etcd_key *key) {
         g_autofree char *name = shown_name(key->name);
         import_warn("The key '%s' is left out, because etcd does not know its lease. If etcd still "
                     "has the key, put it again without a lease, and repeat the command with "
-"--overwrite.",
+                    "--overwrite.",
                     name);
     }
 }

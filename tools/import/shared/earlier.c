@@ -110,9 +110,9 @@ void earlier_count_room(const struct target *target, const struct earlier *earli
 
 void earlier_write(struct target *target, const struct earlier *earlier, uint64_t newest) {
     const struct stored_name name = name_of_record(stored_bytes(&target->prefix), earlier->source);
-    const struct conclave_step put = {
-        CONCLAVE_DO_PUT,  CONCLAVE_STEP_INTERNAL,       .name = name.data, .name_length = name.length,
-        .value = &newest, .value_length = sizeof newest};
+    const struct conclave_step put = {CONCLAVE_DO_PUT,   CONCLAVE_STEP_INTERNAL,
+                                      .name = name.data, .name_length = name.length,
+                                      .value = &newest,  .value_length = sizeof newest};
     const struct conclave_result *result;
     enum conclave_status status = conclave_transact(target->handle, &put, 1, &result);
     conclave_free(result);
