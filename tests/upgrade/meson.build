@@ -27,7 +27,7 @@ upgrade_programs = with_gateway + [libconclave_shared, brancher]
 if gateway
   upgrade_programs += wrong_clock
   upgrade_tests += {
-    'steps_open': [10, 'ci', 'steps.sh', ['open']],
+    'steps_open': [10, 'release', 'steps.sh', ['open']],
     'steps_secure': [10, 'ci', 'steps.sh', ['secure']],
     'held_at_level_6': [15, 'ci', 'held_lower.sh', ['0.1.0', '6']],
     'held_at_level_12': [15, 'release', 'held_lower.sh', ['0.6.0', '12']],

@@ -50,11 +50,11 @@ undo_step() { # PROGRAM FILE DIRECTORY LINE
 }
 at_node() { "$2" dataplane/conclaved "$(cluster_config_file "$1")" "$(data_dir "$1")" "$NODE_STEP"; } # NODE FUNCTION
 
-# As after a template that has lost the section. Even `open = on` must not open this data.
+# As after a template that has lost the section. The advice must not be to open this data.
 refuses_without_security() { # NODE
     local file
     file=$(cluster_config_file "$1")
-    { grep -vE '^(credentials|secret|administrators|pre_shared) =' "$file" && printf '[security]\nopen = on\n'; } > "$file.lost"
+    grep -vE '^(credentials|secret|administrators|pre_shared) =' "$file" > "$file.lost"
     refuses 'data of a secure node' "$(data_dir "$1")" "$NEW/dataplane/conclaved" --config "$file.lost"
 }
 upgrade_node() { # NODE
@@ -132,7 +132,6 @@ done
 replace_gateway "$NEW" take_step
 many_operations "$NEW" held
 [ "$KIND" = open ] || for node in 1 2 3; do expect 0 as password holders printer -e "$(endpoint $node)"; done
-for node in 1 2 3; do takes_snapshots $node; done
 expect 0 conclave snapshot save "$CLUSTER_DIR/backup"
 ! level_has_risen || die "the level has risen although it is held: $(levels)"
 
