@@ -72,10 +72,14 @@ static void parameters_add_number(struct key_parameters *all, const char *name, 
 // These fill in the parameters, and return OpenSSL's name of the kind. NULL: OpenSSL must decode.
 
 static const char *read_rsa_key(struct der fields, struct key_parameters *all) {
-    static const char *const names[] = {
-        "n",           "e",           "d",
-        "rsa-factor1", "rsa-factor2", "rsa-exponent1",
-        "rsa-exponent2", "rsa-coefficient1"};
+    static const char *const names[] = {"n",
+                                        "e",
+                                        "d",
+                                        "rsa-factor1",
+                                        "rsa-factor2",
+                                        "rsa-exponent1",
+                                        "rsa-exponent2",
+                                        "rsa-coefficient1"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         struct der number;
         if (!der_take(&fields, DER_INTEGER, &number)) return NULL;

@@ -1,4 +1,4 @@
-// Turns the DER of a private key into OpenSSL's object.
+// Converts the DER of a private key to OpenSSL's object.
 //
 // OpenSSL's decoders free their copies of the DER without wiping them. So this module reads the
 // usual kinds itself, and passes only their numbers, which EVP_PKEY_free() wipes: Ed25519 and Ed448

@@ -1,4 +1,5 @@
 """No core dump has a key. The processes really abort. tests/unit/security/test_dumps.c looks into a handshake."""
+
 import base64
 import mmap
 import re
@@ -51,7 +52,9 @@ class Dumps(unittest.TestCase):
     def test_the_search_finds_a_key(self):
         path = self.cluster.credentials
         script = f"import signal; key = open('{path}').read(); print('read', flush=True); signal.pause()"
-        self.assertGreaterEqual(self.dump_of("read", sys.executable, "-c", script).find(forms_of(path, "ed25519")[0]), 0)
+        self.assertGreaterEqual(
+            self.dump_of("read", sys.executable, "-c", script).find(forms_of(path, "ed25519")[0]), 0
+        )
 
     def test_a_program_with_the_library_keeps_its_dump_but_no_key(self):
         for kind in "ed25519", "p256", "rsa":
@@ -76,5 +79,7 @@ class Dumps(unittest.TestCase):
             f"[security]\ncredentials = {files}/gateway.pem",
             "[zookeeper]\nlisten = 127.0.0.1:0",
         ):
-            file.write_text(f"[cluster]\nendpoints = {self.cluster.endpoints}\n[etcd]\nlisten = 127.0.0.1:0\n{settings}")
+            file.write_text(
+                f"[cluster]\nendpoints = {self.cluster.endpoints}\n[etcd]\nlisten = 127.0.0.1:0\n{settings}"
+            )
             self.assertIsNone(self.dump_of("conclave-gateway ", program(GATEWAY), "--config", file), settings)

@@ -1,4 +1,5 @@
 """The command line and the configuration of conclave-gateway."""
+
 import os
 import re
 import socket
@@ -114,7 +115,9 @@ class Program(unittest.TestCase):
     def test_zookeeper_is_shown_only_if_it_is_served(self):
         self.assertNotIn("zookeeper", self.check("")[1])
         user = "digest:super:D/InIHSb7yEEbrWz8b9l71RjZJU="
-        status, text = self.check(f"[etcd]\r\nlisten = off\r\n[ZooKeeper]\r\nlisten = a:1\r\nsuper_user = {user}\r\n", "--open")
+        status, text = self.check(
+            f"[etcd]\r\nlisten = off\r\n[ZooKeeper]\r\nlisten = a:1\r\nsuper_user = {user}\r\n", "--open"
+        )
         for line in "prefix = zookeeper/", "min_timeout = 4s", f"super_user = {user}":
             self.assertIn(line + "\n", text)
         self.assertEqual(self.check(text), (0, text))
@@ -166,7 +169,9 @@ class Program(unittest.TestCase):
     def test_consul_is_shown_only_if_it_is_served(self):
         self.assertNotIn("consul", self.check("")[1])
         # Without its listener, the prefix of [zookeeper] means nothing.
-        status, text = self.check("[etcd]\r\nlisten = off\r\n[Consul]\r\nlisten = a:1\r\nprefix = zookeeper/\r\n", "--open")
+        status, text = self.check(
+            "[etcd]\r\nlisten = off\r\n[Consul]\r\nlisten = a:1\r\nprefix = zookeeper/\r\n", "--open"
+        )
         for line in "prefix = zookeeper/", "datacenter = dc1", "body = 512KiB", "min_ttl = 10s":
             self.assertIn(line + "\n", text)
         self.assertEqual(self.check(text), (0, text))
