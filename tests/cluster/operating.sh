@@ -97,8 +97,8 @@ rotation_under_load() {
         add_gateways passwords
         commands_of < "$page" | sed 's/^.*redis-cli .*/& | grep -xE "OK|me"/'
     elif [ "$2" = first-cluster ]; then
-        count=$(sed '/^## Look after/q' "$page" | commands_of | grep -vE '^(for .*; do|done)$' | sed -E 's/(&&|[;|]) /\n/g' | wc -l)
-        [ "$count" -le 15 ] && ! commands_of < "$page" | grep -q openssl || die "$count commands lead to the first write, or one is openssl"
+        count=$(commands_of < "$page" | grep -vE '^(for .*; do|done)$' | sed -E 's/(&&|[;|]) /\n/g' | wc -l)
+        [ "$count" -le 16 ] && ! commands_of < "$page" | grep -q openssl || die "the whole set-up takes $count commands, or one is openssl"
         commands_of < "$page" | sed '/scripts.package/d; /cluster new/a for file in cluster/gateway-*/gateway.ini; do gateway_set_long_timeout $file; done'
         rotation_under_load
     elif [ "$2" = rotating ]; then
