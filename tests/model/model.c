@@ -190,7 +190,8 @@ static struct model_answer expire_leases(struct model *m, const struct history_r
     }
     for (uint32_t i = 0; i < count; i++) {
         struct model_lease *lease = model_lease(m, dead[i]);
-        if (lease != NULL) (void)end_lease(m, lease, WIRE_LEASE_EXPIRED, 0);
+        if (lease != NULL && !end_lease(m, lease, WIRE_LEASE_EXPIRED, 0))
+            model_end_claims(m, lease, WIRE_LEASE_EXPIRED, 0); // only its keys wait
     }
     return (struct model_answer){0};
 }

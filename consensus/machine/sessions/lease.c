@@ -11,8 +11,8 @@
 //
 // A pausable lease lasts until that entry, and outages delay it: see outage.c.
 //
-// A lease ends with all its locks and keys in one entry. So all of them wait for the caches of its
-// keys (locks/cache.c). An expired lease is dead meanwhile, and its own caches delay nobody.
+// A lease ends with all its locks and keys in one entry, after the caches of its keys have gone
+// (locks/cache.c). But an expired lease loses its locks at once, so no reader can delay a failover.
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 #include "machine/locks/locks.h"
@@ -133,6 +133,7 @@ static void end_dead_lease(struct machine *m, uint32_t slot, struct machine_repl
     const struct lease *lease = lease_at(m, slot);
     uint64_t writer = cache_writer(lease->id, 0);
     if (key_recall_all_of_lease(m, writer, slot)) {
+        lock_end_all_of_lease(m, slot, WIRE_LEASE_EXPIRED, 0);
         wheel_put(&m->lease_wheel, slot, key_expiry_again_ns(m, lease->deadline_ns));
         cache_postpone(reply);
         return;

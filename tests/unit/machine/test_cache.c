@@ -226,19 +226,22 @@ static void a_key_expires_soon_after_its_caches_have_gone(void **state) {
     (void)cached("k");
 }
 
-static void a_lease_ends_as_a_whole_after_the_caches_of_its_keys(void **state) {
-    uint64_t lease = grant(lab, &client, 100), token = must_hold(lab, &client, "lock", lease);
+static void only_the_keys_of_an_expired_lease_wait_for_their_caches(void **state) {
+    uint64_t lease = grant(lab, &client, 100);
+    must_hold(lab, &client, "lock", lease);
     OK(COMMIT(lab, &client, {PUT, "k", "1", .number = lease}, {PUT, "b", "2", .number = lease}));
     struct cache cache = cached("k");
     expire_due(TTL_NS(100));
     assert_value(lab, "k", "1");
     assert_value(lab, "b", "2");
-    assert_int_equal(holder_token(lab, "lock"), token);
+    assert_int_equal(holder_token(lab, "lock"), 0);
+    lab = lab_restarted(lab);
+    uint64_t token = must_hold(lab, &client, "lock", grant(lab, &client, TTL_MS));
     assert_int_equal(keepalive(lab, &client, lease).status, WIRE_LEASE_EXPIRED);
     give_back(&cache);
     expire_due(3 * MS);
     assert_int_equal(machine_sizes(lab->machine).keys, 0);
-    assert_int_equal(holder_token(lab, "lock"), 0);
+    assert_int_equal(holder_token(lab, "lock"), token);
 }
 
 static void leases_do_not_wait_for_themselves_or_for_each_other(void **state) {
@@ -288,7 +291,7 @@ SUITE(machine_cache) {
         TEST(more_writers_than_places_keep_caches_out_until_they_give_up),
         TEST(a_command_that_waits_moves_the_window),
         TEST(a_key_expires_soon_after_its_caches_have_gone),
-        TEST(a_lease_ends_as_a_whole_after_the_caches_of_its_keys),
+        TEST(only_the_keys_of_an_expired_lease_wait_for_their_caches),
         TEST(leases_do_not_wait_for_themselves_or_for_each_other),
         TEST(a_restored_cache_is_awaited_for_its_ttl),
         TEST(below_the_level_a_mark_is_no_valid_entry),
