@@ -3,7 +3,8 @@
 //
 //   - renews the leases,
 //   - asks for suspect grants, so that a forced release is noticed, and
-//   - returns unused grants that are closed or wanted, so that renewed leases block nobody.
+//   - returns unused grants that are closed or wanted, and releases those of orphans, so that
+//     renewed leases block nobody.
 //
 // A tick may be in the middle of a callback, so nothing here frees a lease or a grant. It only
 // moves deadlines and marks losses. The engine keeps its own timers and counts, so when it is
@@ -11,7 +12,9 @@
 // to send notices.
 #include "private.h"
 
-#define COVER_RETRY_NS (10 * MS_NS) // if the deputy has no room, or does not exist
+#define COVER_RETRY_NS  (10 * MS_NS)  // if the deputy has no room, or does not exist
+#define COVER_ORPHAN_NS (250 * MS_NS) // between two questions about one orphan
+#define COVER_OPEN_MAX  64u // with more open operations, the deputy keeps its room for renewals
 
 // ---------------------------------------------------------------- leases
 
@@ -113,14 +116,67 @@ static void cover_check(struct engine_locks *locks, struct engine_requests *depu
 
 // The grant stays until the engine has returned it too, so no new acquire can overtake a release.
 static void cover_return(struct engine_locks *locks, struct engine_requests *deputy,
-                         const struct list *unused) {
-    EACH(engine_grant, grant, unused, unused) {
-        if (grant->state != GRANT_CLOSED || grant->covered == grant->generation + 1 ||
-            lease_remaining_ns(locks, locks->requests->now_ns, grant->lease) == 0)
+                         struct engine_grant *grant) {
+    if (grant->state != GRANT_CLOSED || grant->covered == grant->generation + 1 ||
+        lease_remaining_ns(locks, locks->requests->now_ns, grant->lease) == 0)
+        return;
+    const struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
+    if (request_create(deputy, &call, true, NULL, NULL)) grant->covered = grant->generation + 1;
+}
+
+// The engine's own return may have been lost, and nobody repeats it.
+static void cover_returns(struct engine_locks *locks, struct engine_requests *deputy) {
+    EACH(engine_grant, grant, &locks->kept.unused, unused) cover_return(locks, deputy, grant);
+    EACH(engine_grant, grant, &locks->kept.due, unused) cover_return(locks, deputy, grant);
+    for (uint32_t i = 0; locks->kept.returning > 0 && i < locks->requests->options.locks; i++)
+        if (locks->grants[i].returning) cover_return(locks, deputy, &locks->grants[i]);
+}
+
+// ---------------------------------------------------------------- orphans
+//
+// The orphan stays until the engine has settled it, and keeps new acquires of its names out. So the
+// deputy needs no fence: it asks for the holders again and again, and releases by token.
+
+static void cover_on_holders(void *context, const struct engine_result *holders) {
+    struct engine_locks *locks = context;
+    if (holders->status != WIRE_OK) return;
+    char name[WIRE_NAME_MAX];
+    struct engine_call call = {.op = WIRE_OP_RELEASE,
+                               .mode = holders->mode,
+                               .name = memcpy(name, holders->name, holders->name_length),
+                               .name_length = holders->name_length,
+                               .timeout_ns = locks->requests->options.timeout_ns};
+    EACH(engine_orphan, orphan, &locks->orphans, link) {
+        call.lease = orphan->lease;
+        call.token = orphan_find_token(orphan, holders);
+        if (call.token == 0) continue;
+        (void)request_create(locks->deputy, &call, true, NULL, NULL);
+        return;
+    }
+}
+
+static void cover_ask_holders(struct engine_locks *locks, const struct engine_name *name) {
+    const struct engine_call call = {.op = WIRE_OP_HOLDERS,
+                                     .mode = name->space,
+                                     .name = name->text,
+                                     .name_length = name->length,
+                                     .timeout_ns = locks->requests->options.timeout_ns};
+    (void)request_create(locks->deputy, &call, true, cover_on_holders, locks);
+}
+
+static void cover_orphans(struct engine_locks *locks, struct engine_requests *deputy) {
+    uint64_t now_ns = locks->requests->now_ns;
+    locks->deputy = deputy;
+    EACH(engine_orphan, orphan, &locks->orphans, link) {
+        if (deputy->owned >= COVER_OPEN_MAX) return;
+        if (orphan->cover_ns > now_ns || lease_remaining_ns(locks, now_ns, orphan->lease) == 0)
             continue;
-        const struct engine_call call = grant_call(grant, WIRE_OP_RELEASE);
-        if (!request_create(deputy, &call, true, NULL, NULL)) return;
-        grant->covered = grant->generation + 1;
+        orphan->cover_ns = now_ns + COVER_ORPHAN_NS;
+        if (!orphan->wanted) cover_ask_holders(locks, &orphan->name);
+        struct wanted_lock lock;
+        for (uint32_t at = 0;
+             orphan->wanted && wanted_next(orphan->wanted, orphan->wanted_length, &at, &lock);)
+            cover_ask_holders(locks, &lock.name);
     }
 }
 
@@ -148,8 +204,8 @@ struct engine_cover cover_run(struct engine_locks *locks, struct engine_requests
     }
     if (deputy) {
         cover_check(locks, deputy);
-        cover_return(locks, deputy, &locks->kept.unused);
-        cover_return(locks, deputy, &locks->kept.due);
+        cover_returns(locks, deputy);
+        cover_orphans(locks, deputy);
     }
     return cover;
 }

@@ -103,6 +103,8 @@ void claim_close_all(struct engine_locks *locks);
 void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *end);
 void orphan_drop_all(struct engine_locks *locks);
+// The token that the orphan has got, by this answer to WIRE_OP_HOLDERS for any name. 0: none.
+uint64_t orphan_find_token(const struct engine_orphan *orphan, const struct engine_result *holders);
 
 // ---- grant.c
 // The bucket also has grants of other names.

@@ -105,6 +105,7 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
     uint64_t claim;                 // the claim's id; 0: not known
     uint64_t token;                 // ORPHAN_RELEASE
     uint64_t next_ns;               // the step does not start before this time
+    uint64_t cover_ns;              // the same for the deputy's next question
     struct engine_request *request; // NULL while the orphan is in locks.due_orphans
     struct list blocked;            // the requests that acquire one of its names again
     struct list_link link;          // in locks.orphans or locks.free_orphans
@@ -289,6 +290,7 @@ struct engine_locks {
     uint32_t checks;        // grants that the cluster is being asked for
 
     struct grant_reference covered; // the grant that the deputy asks for; grant NULL: none
+    struct engine_requests *deputy; // only for its answers
     uint64_t covered_copies;        // how often the deputy has found its session shared
 
     struct engine_kept kept;

@@ -1,6 +1,7 @@
 // Acquires that end as WIRE_UNKNOWN: the engine ends what the cluster has made of them.
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -105,6 +106,71 @@ static void acquire_delayed(struct harness *h, struct engine_acquire_options wan
 
 static uint64_t counted(const struct harness *h, enum engine_counter counter) {
     return engine_counter(h->engine, counter);
+}
+
+// Nobody drives the engine for three TTLs, and its deputy runs in its place.
+static void only_work(struct harness *h, uint64_t lease) {
+    struct engine_options options = harness_options();
+    options.seed = options.nonce = 1000;
+    size_t bytes = (engine_bytes(&options) + 63) / 64 * 64;
+    struct engine *engine = h->engine;
+    h->engine = engine_create(memset(aligned_alloc(64, bytes), 0, bytes), &options, h->now_ns);
+    engine_appoint_deputy(engine, h->engine);
+    for (uint32_t round = 0; round < 300; round++) {
+        (void)engine_cover(engine, h->engine, h->now_ns);
+        harness_run(h, SECOND / 10);
+    }
+    assert_true(engine_lease_remaining_ns(engine, h->now_ns, lease) > 0);
+    free(h->engine);
+    h->engine = engine;
+}
+
+static uint32_t count_holders(struct harness *h, const char *name) {
+    struct outcome outcome = {0};
+    const struct engine_call call = {
+        .op = WIRE_OP_HOLDERS, .name = name, .name_length = (uint8_t)strlen(name)};
+    struct engine_options options = harness_options();
+    options.seed = options.nonce = 2000;
+    size_t bytes = (engine_bytes(&options) + 63) / 64 * 64;
+    struct engine *engine = h->engine; // it must not run, because it would clean up by itself
+    h->engine = engine_create(memset(aligned_alloc(64, bytes), 0, bytes), &options, h->now_ns);
+    struct engine_result result =
+        finish(h, engine_start(h->engine, h->now_ns, &call, outcome_done, &outcome), &outcome);
+    assert_int_equal(result.status, WIRE_OK);
+    free(h->engine);
+    h->engine = engine;
+    return result.value_length / sizeof(struct wire_claim);
+}
+
+static void a_deputy_releases_the_grants_of_orphans_and_no_others(void **state) {
+    struct harness *h = open_harness(4);
+    uint64_t lease = harness_keep(h, 10000);
+    (void)hold(h, lock("known", lease, 0));
+    h->deaf = true;
+    assert_int_equal(acquire_a_and_b(h, lease, 0).status, WIRE_UNKNOWN);
+    acquire_unheard(h, lock("c", lease, 0));
+    assert_int_equal(count_holders(h, "b") + count_holders(h, "c"), 2);
+    only_work(h, lease);
+    assert_int_equal(count_holders(h, "a") + count_holders(h, "b") + count_holders(h, "c"), 0);
+    assert_int_equal(count_holders(h, "known"), 1);
+    harness_close(h);
+}
+
+static void a_deputy_repeats_a_lost_return(void **state) {
+    struct harness *h = open_harness(4);
+    struct engine_acquire_options want = lock("a", harness_keep(h, 10000), 0);
+    want.keep_ns = 100 * MS;
+    want.user = &(struct engine_user){};
+    uint64_t used = acquire(h, want).hold;
+    assert_int_equal(engine_hold_release(h->engine, h->now_ns, used, NULL, NULL), WIRE_OK);
+    cut_all(h, true);
+    harness_run(h, SECOND);
+    cut_all(h, false);
+    assert_int_equal(counted(h, ENGINE_COUNT_KEPT_RETURNS), 1);
+    assert_int_equal(count_holders(h, "a"), 1);
+    only_work(h, want.lease);
+    assert_int_equal(count_holders(h, "a"), 0);
+    harness_close(h);
 }
 
 static void a_grant_without_a_reply_is_released(void **state) {
@@ -491,6 +557,8 @@ SUITE(client_orphans) {
         cmocka_unit_test(a_kept_lock_goes_back_although_no_event_arrives),
         cmocka_unit_test(kept_locks_go_back_when_the_cluster_is_full),
         cmocka_unit_test(many_orphans_are_settled),
+        cmocka_unit_test(a_deputy_releases_the_grants_of_orphans_and_no_others),
+        cmocka_unit_test(a_deputy_repeats_a_lost_return),
         cmocka_unit_test(what_the_caller_gives_up_is_not_kept),
         cmocka_unit_test(a_child_process_leaves_orphans_to_its_parent),
     };
