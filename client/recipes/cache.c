@@ -15,7 +15,7 @@ static void release_at_once(void *grant) {
 }
 
 // CONCLAVE_WOULD_BLOCK: the key may be read, but not cached. A writer waits, the grant has just
-// ended, or the cluster's feature level is too low.
+// ended or is the program's own and hears no recall, or the cluster's feature level is too low.
 static enum conclave_status mark(const struct conclave_cache *cache,
                                  const struct conclave_grant *grant) {
     const struct engine_call call = {.op = WIRE_OP_CACHE,
@@ -29,7 +29,8 @@ static enum conclave_status mark(const struct conclave_cache *cache,
     enum wire_status_code status = blocking_request(cache->handle, &call, NULL, 0).status;
     if (status == WIRE_UNKNOWN) return CONCLAVE_TIMEOUT; // the caller has changed nothing
     bool is_refused = status == WIRE_BAD_REQUEST || status == WIRE_NOT_HOLDER ||
-                      status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED;
+                      status == WIRE_NO_LEASE || status == WIRE_LEASE_EXPIRED ||
+                      status == WIRE_MISMATCH;
     return is_refused ? CONCLAVE_WOULD_BLOCK : (enum conclave_status)status;
 }
 

@@ -40,6 +40,14 @@ class Cache(unittest.IsolatedAsyncioTestCase):
                 key = self.client.get_cached(self.name)
                 self.assertEqual(key and key.value, value)
 
+    def test_a_lock_with_the_name_of_a_cached_key_blocks_no_write(self):
+        for keep in (0, 60):
+            self.client.get_cached(self.name)
+            with self.client.lock(self.name, shared=True, keep=keep):
+                self.client.get_cached(self.name)
+                self.client.put(self.name, str(keep))
+                self.assertEqual(self.client.get_cached(self.name).value, str(keep).encode())
+
     def test_a_key_expires_in_the_caches_too(self):
         self.client.put(self.name, "short", ttl=0.3)
         self.client.get_cached(self.name)
@@ -72,13 +80,14 @@ class Cache(unittest.IsolatedAsyncioTestCase):
     def test_a_crashed_cache_delays_writes_for_its_ttl_and_no_reads(self):
         if (child := os.fork()) == 0:
             try:
-                self.client.get_cached(self.name, ttl=2)
+                self.client.get_cached(self.name, ttl=5)
             finally:
                 os.kill(os.getpid(), signal.SIGKILL)
         os.waitpid(child, 0)
-        with conclave.Client(timeout=0.2) as hasty:
+        with conclave.Client(timeout=1) as hasty:
             self.assertRaisesRegex(conclave.UnknownOutcome, "caches the key", hasty.put, self.name, "new")
-        writer = threading.Thread(target=self.client.put, args=(self.name, "new"))
+        patient = self.enterContext(conclave.Client(timeout=30))
+        writer = threading.Thread(target=patient.put, args=(self.name, "new"))
         writer.start()
         self.assertEqual(self.client.get_cached(self.name).value, b"old")
         writer.join()

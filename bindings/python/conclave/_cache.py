@@ -98,7 +98,8 @@ async def _permit(semaphore: Semaphore, name: str, deadline: float | None) -> As
 async def _locked(
     link: Link, name: str, kind: int, wait: float | None, deadline: float | None, ttl: float
 ) -> AsyncIterator[Token]:
-    grant = KeptGrant(lambda: link, name, Terms(ttl), kind, math.inf)
+    # The note gives the cache a lease of its own. Otherwise a lock of the program could share the marked grant.
+    grant = KeptGrant(lambda: link, name, Terms(ttl, note="the cache of keys"), kind, math.inf)
     grant.finished = kind == _native.SHARED  # no reader of this client may get a writer's token
     async with _permit(_Cache.of(link, name, ttl).permits, name, deadline):
         try:
@@ -118,7 +119,6 @@ async def _mark(link: Link, token: Token) -> None:
         operation=OP_CACHE, name=grant.name, name_length=len(grant.name), lease=grant.number, version=int(token)
     )
     try:
-        await grant.downgrade()  # the program may have kept the lock exclusively. Its next write needs a new token
         await link.request(_native.call, grant.group, ctypes.byref(request), reads=True)
     except (Unavailable, UnknownOutcome):
         raise Unavailable(link.explained("No answer came in time.", grant.group), "timeout") from None

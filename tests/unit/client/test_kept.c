@@ -241,6 +241,16 @@ static void the_cache_sees_writes_under_a_kept_lock(void **state) {
     }
 }
 
+static void the_cache_reads_beside_a_lock_that_hears_no_recall(void **state) {
+    struct conclave_cache cache = {a.c, "unheard", a.lease};
+    struct conclave_grant grant = take(a, "unheard", (struct conclave_grant_options){});
+    ok(conclave_grant_downgrade(&grant));
+    is(CONCLAVE_NOT_FOUND, conclave_cache_get(&cache, WAIT_MS));
+    ok(conclave_key_put(b.c, "unheard", 7, "1", 1, NULL, NULL));
+    ok(conclave_cache_get(&cache, WAIT_MS));
+    ok(conclave_grant_release(&grant));
+}
+
 static void the_cache_sees_plain_writes(void **state) {
     struct conclave_cache own = {a.c, "plain", a.lease}, other = {b.c, "plain", b.lease};
     is(CONCLAVE_NOT_FOUND, conclave_cache_get(&own, WAIT_MS));
@@ -396,6 +406,7 @@ SUITE(client_kept) {
         TEST(a_full_table_still_serves_its_locks),
         TEST(the_cache_sees_writes_under_a_kept_lock),
         TEST(the_cache_sees_plain_writes),
+        TEST(the_cache_reads_beside_a_lock_that_hears_no_recall),
         TEST(mistakes_are_refused),
         TEST(a_downgrade_admits_readers_but_no_writer),
         TEST(the_second_upgrade_is_refused),
