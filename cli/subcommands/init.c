@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "fanout.h"
+#include "feature_levels.h"
 
 #define WAIT_MS      60000u
 #define ASK_AGAIN_US 50000
@@ -51,6 +52,10 @@ static enum group_state examine_empty(struct founding *founding, struct fanout *
         if (!node_answered(one))
             return block(founding, "%s does not answer. A new cluster needs all its nodes.",
                          one->endpoint);
+        // As the first leader, it could begin with lower tokens than an earlier cluster had.
+        if (one->release.level_newest < FEATURE_OPEN_LOCKS)
+            return block(founding, "Node %u runs release %s: upgrade it.", one->node.node,
+                         one->release.version);
         if (waits(one, "other_nodes") || waits(one, "other_log_size"))
             return block(founding, "The settings of nodes %u and %u differ: see conclave status.",
                          one->node.node, one->health.waits_for[0]);
@@ -115,9 +120,6 @@ static void read_answers(struct founding *founding, struct fanout *fanout) {
         if (one->status == CONCLAVE_MISMATCH && one->health.waits_for[0] != 0)
             (void)block(founding, "Node %u has no contact with node %u, which may have data.",
                         one->node.node, one->health.waits_for[0]);
-        else if (one->status == CONCLAVE_BAD_REQUEST)
-            (void)block(founding, "Node %u runs release %s: upgrade it.", one->node.node,
-                        one->release.version);
         else if (one->status != CONCLAVE_OK && one->status != CONCLAVE_MISMATCH)
             (void)block(founding, "Node %u has not confirmed the order (%s).", one->node.node,
                         conclave_status_name(one->status));

@@ -117,6 +117,8 @@ class Bootstrap(unittest.TestCase):
         self.check_waiting(cluster)
         self.init(cluster, REFUSED, "administrators", "--credentials", cluster.folder / "shop.pem")
         self.check_waiting(cluster)
+        self.init(cluster)
+        cluster.nodes[1].await_text("admin.* ordered it to found")
 
     def test_bootstrap_on_needs_no_order(self):
         cluster = self.enterContext(Cluster(1, "[node]\ndurability = memory"))

@@ -5,6 +5,16 @@
 #   tests/upgrade/too_late.sh BUILD
 . "$(dirname "$0")/lib.sh"
 upgrade_prepare "$@"
+refuses_to_found() { [[ $(conclave cluster init --wait 100ms 2>&1) == *"No cluster was founded. Node 3 runs release"* ]]; }
+
+say "no cluster is founded beside a node of that commit"
+sed -i 's/^bootstrap = on/bootstrap = off/' "$(cluster_config_file 1)" "$(cluster_config_file 2)"
+cluster_start 1 2
+old_start 3
+eventually "the refusal" refuses_to_found
+cluster_stop 1 2 3
+sed -i 's/^bootstrap = off/bootstrap = on/' "$(cluster_config_file 1)" "$(cluster_config_file 2)"
+for node in 1 2 3; do rm -r "$(data_dir "$node")"; done
 
 old_start 1 2 3
 cluster_wait_leader

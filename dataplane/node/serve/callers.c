@@ -202,16 +202,24 @@ static bool admit_to_local_backup(struct service *service, uint64_t endpoint,
     return denial == 0;
 }
 
+static bool admit_to_init(struct service *service, uint64_t endpoint, struct wire_request *request,
+                          const struct caller_stamp *caller) {
+    if (caller->denial != 0) { // no leader could tell it more
+        service_deny(service, endpoint, request, caller, caller->denial);
+        return false;
+    }
+    if (!service->hooks->admit(service->context, endpoint, request, caller)) return false;
+    request->head.flags = caller->stamp; // for the audit log: the state has no roles yet
+    return true;
+}
+
 bool service_admit_caller(struct service *service, uint64_t endpoint, struct wire_request *request,
                           const struct caller_stamp *caller) {
     if (wire_operation(request->op)->served_by == WIRE_BY_NODE_FOR_ALL)
         return admit_anybody(service, endpoint, request, caller);
     if (request->op == WIRE_OP_LOCAL_BACKUP)
         return admit_to_local_backup(service, endpoint, request, caller);
-    if (request->op == WIRE_OP_INIT && caller->denial != 0) { // no leader could tell it more
-        service_deny(service, endpoint, request, caller, caller->denial);
-        return false;
-    }
+    if (request->op == WIRE_OP_INIT) return admit_to_init(service, endpoint, request, caller);
     return service->hooks->admit(service->context, endpoint, request, caller);
 }
 
