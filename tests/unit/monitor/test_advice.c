@@ -65,7 +65,7 @@ static void a_state_in_memory_is_not_looked_for_on_disks(void **state) {
         char text[3 * HEALTH_TEXT_BYTES] = "";
         add_advice(WIRE_STATUS_MEMORY, losses[i], text);
         if (strstr(text, "disk") || strstr(text, "recover") || strstr(text, "byzantine.md") ||
-            !strstr(text, i == 0 ? "lost its log." : "empty data directories."))
+            !strstr(text, i == 0 ? "lost its log." : "empty data directories, and run"))
             fail_msg("%s", text);
         if (i != 0) assert_non_null(strstr(text, "snapshot save --without-leader"));
     }

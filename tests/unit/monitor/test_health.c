@@ -257,6 +257,7 @@ static void a_release_without_a_served_level_is_too_old_at_any_level(void **stat
     expect_findings("problem release_too_old 3;", true);
     expect_sentence("upgrade all nodes to 0.8.0 first, or stop them all");
     member(3)->report.status.flags |= WIRE_STATUS_MEMORY;
+    picture_complete(&picture, groups, NOW_NS, WALL_S);
     expect_sentence("upgrade all nodes to 0.8.0 first, one at a time");
 }
 
