@@ -294,7 +294,8 @@ const struct subcommand subcommand_identity_remove = {
     .options = remove_options,
     .help = "To suspend it instead, run identity set without roles. Its leases expire after their "
             "TTL. Its other keys stay: to remove them, run del --prefix, forget --prefix and "
-            "internal del --znodes.",
+            "internal del --znodes. A name in [security] administrators keeps its rights until "
+            "you remove it there.",
     .example = "  $ conclave identity remove billing\n",
     .exits = ACCESS_EXITS | 1u << EXIT_ABSENT,
     .run = run_remove,
