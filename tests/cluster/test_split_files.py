@@ -64,7 +64,8 @@ class SplitFiles(unittest.TestCase):
         with Cluster(secure=True) as cluster:
             admit_shop(cluster)
             for name, accepts in ("ca.crt", False), ("authority.crt", True):
-                words = "openssl", "verify", "-purpose", "sslserver", "-CAfile", "shop/" + name, "cluster/node-1/node.pem"
+                words = "openssl", "verify", "-purpose", "sslserver", "-CAfile", "shop/" + name
+                words += ("cluster/node-1/node.pem",)
                 done = subprocess.run(words, cwd=cluster.folder, capture_output=True)
                 self.assertEqual(done.returncode == 0, accepts, name)
 

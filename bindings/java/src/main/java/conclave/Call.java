@@ -126,8 +126,7 @@ final class Call extends Frame {
   }
 
   Call addTo(Bytes key, long addend, WriteOptions options) {
-    Arguments.require(
-        !options.comparesKey(), "An add can't compare the key: use a transaction.");
+    Arguments.require(!options.comparesKey(), "An add can't compare the key: use a transaction.");
     return write(Abi.AGENT_ADD, key, options).with(Abi.CALL_ADDEND, addend);
   }
 
