@@ -516,6 +516,7 @@
 #pragma redefine_extname orphan_blocks conclave__orphan_blocks
 #pragma redefine_extname orphan_create conclave__orphan_create
 #pragma redefine_extname orphan_drop_all conclave__orphan_drop_all
+#pragma redefine_extname orphan_find_token conclave__orphan_find_token
 #pragma redefine_extname orphan_start_steps conclave__orphan_start_steps
 #pragma redefine_extname outcome_first conclave__outcome_first
 #pragma redefine_extname outcome_report conclave__outcome_report
