@@ -11,7 +11,8 @@ if [ -n "${LTO_CC:-}" ]; then
     $LTO_CC -r -nostdlib -flto=auto -flinker-output=nolto-rel "$object" -o "$object.native"
     mv "$object.native" "$object"
 fi
-${OBJCOPY:-objcopy} --wildcard --keep-global-symbol='conclave_*' "$object"
+# With a hidden copy of that flag, AddressSanitizer would register all globals of a program twice.
+${OBJCOPY:-objcopy} --wildcard --keep-global-symbol={'conclave_*',___asan_globals_registered} "$object"
 rm -f "$2"
 ${AR:-ar} rcsD "$2" "$object"
 rm -f "$object"
