@@ -23,8 +23,8 @@
 
 struct backup_download { // the caller zeroes the struct, and sets the first four fields
     // Starts a request, as engine_start() does.
-    uint16_t (*start)(void *context, const struct engine_call *call, engine_done_fn done,
-                      void *piece);
+    enum wire_status_code (*start)(void *context, const struct engine_call *call,
+                                   engine_done_fn done, void *piece);
     void (*on_answer)(void *context); // runs after each answer, and may free the download; or NULL
     void *context;
     uint32_t open_max; // requests

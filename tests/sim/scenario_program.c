@@ -6,12 +6,12 @@
 #define ADDRESS 0x0a000201u
 
 static void on_taken(void *context, uint8_t space, const char *name, uint32_t name_length,
-                     uint64_t token, uint16_t reason) {
+                     uint64_t token, enum wire_status_code reason) {
     ((struct program *)context)->taken++;
 }
 
 static void on_notice(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
-                      uint16_t reason) {
+                      enum wire_status_code reason) {
     ((struct program *)context)->wanted += reason == WIRE_WANTED;
 }
 

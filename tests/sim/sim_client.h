@@ -205,9 +205,9 @@ void task_take(struct task *task);
 void task_give(struct task *task);
 void task_give_up(struct task *task); // stops waiting
 void task_on_taken(void *client, uint8_t space, const char *name, uint32_t length, uint64_t token,
-                   uint16_t reason); // engine_taken_fn
+                   enum wire_status_code reason); // engine_taken_fn
 void task_on_notice(void *client, const struct engine_user *user, uint64_t hold, uint64_t token,
-                    uint16_t reason);
+                    enum wire_status_code reason);
 
 // sim_abandoned.c
 // Like engine_start(), with the client as the context. A hasty client gives up an older call.

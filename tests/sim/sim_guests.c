@@ -57,7 +57,7 @@ static void on_happened(void *context, const struct wire_happened *happened) {
     (void)context, (void)happened;
 }
 
-static void on_end(void *context, uint16_t status, uint64_t revision) {
+static void on_end(void *context, enum wire_status_code status, uint64_t revision) {
     (void)status, (void)revision;
     ((struct access_party *)context)->watches = false;
 }

@@ -127,7 +127,7 @@ void worker_end_hold(struct worker *worker);
 void worker_note(struct worker *worker);  // whenever its belief may have changed
 void worker_check(struct worker *worker); // after a tick
 void worker_on_notice(void *client, const struct engine_user *user, uint64_t hold, uint64_t token,
-                      uint16_t reason);
+                      enum wire_status_code reason);
 
 // sim_fenced.c
 void fenced_write(struct worker *worker);

@@ -218,7 +218,7 @@ static void on_released(void *context, const struct engine_result *result) {
 
 // Taken by an operator, or by a candidate with a higher priority.
 void task_on_taken(void *context, uint8_t space, const char *name, uint32_t length, uint64_t token,
-                   uint16_t reason) {
+                   enum wire_status_code reason) {
     struct client *client = context;
     struct sim *sim = client->sim;
     sim_trace(sim, "client %u: token %lu is taken away (%u)", client->number, (unsigned long)token,
@@ -239,7 +239,7 @@ void task_on_taken(void *context, uint8_t space, const char *name, uint32_t leng
 
 // A lost grant of several locks may still have some of them, until it is released.
 void task_on_notice(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
-                    uint16_t reason) {
+                    enum wire_status_code reason) {
     struct client *client = context;
     struct task *task = user->context;
     if (reason == WIRE_WANTED || task->stage != STAGE_HOLDING || task->hold != hold) return;

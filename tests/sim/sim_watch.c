@@ -28,7 +28,7 @@ static void on_progress(void *context, const struct engine_progress *progress) {
     if (watch->mirrors) recorder_complete(&sim->recorder, watch->number, progress->complete);
 }
 
-static void on_end(void *context, uint16_t status, uint64_t revision) {
+static void on_end(void *context, enum wire_status_code status, uint64_t revision) {
     struct watch *watch = context;
     struct sim *sim = watch->client->sim;
     watch->open = false;

@@ -162,7 +162,7 @@ void worker_check(struct worker *worker) {
 }
 
 void worker_on_notice(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
-                      uint16_t reason) {
+                      enum wire_status_code reason) {
     struct client *client = context;
     struct worker *worker = user->context;
     if (client->program->is_child) return;

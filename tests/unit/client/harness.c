@@ -57,7 +57,7 @@ void harness_inject(struct harness *harness, uint64_t from, const void *bytes, u
 }
 
 static void ignore_notice(void *context, const struct engine_user *user, uint64_t hold,
-                          uint64_t token, uint16_t reason) {}
+                          uint64_t token, enum wire_status_code reason) {}
 
 struct engine_options harness_options(void) {
     struct engine_options options = {

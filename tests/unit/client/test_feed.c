@@ -35,7 +35,7 @@ static void on_progress(void *context, const struct engine_progress *progress) {
     seen.reports++;
 }
 
-static void on_end(void *context, uint16_t status, uint64_t oldest) {
+static void on_end(void *context, enum wire_status_code status, uint64_t oldest) {
     seen.ended++;
     seen.status = status;
 }

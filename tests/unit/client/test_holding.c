@@ -62,7 +62,7 @@ struct taken {
 };
 
 static void on_taken(void *context, uint8_t space, const char *name, uint32_t length,
-                     uint64_t token, uint16_t reason) {
+                     uint64_t token, enum wire_status_code reason) {
     struct taken *taken = context;
     taken->told++;
     taken->token = token;

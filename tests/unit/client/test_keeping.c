@@ -17,7 +17,7 @@ static uint64_t lease;
 static int losses, acquire_flags;
 
 static void on_notice(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
-                      uint16_t reason) {
+                      enum wire_status_code reason) {
     ++*(reason == WIRE_WANTED ? &acquire_flags : &losses);
 }
 

@@ -38,7 +38,7 @@ static void on_happened(void *context, const struct wire_happened *happened) {
     fail();
 }
 
-static void on_end(void *context, uint16_t status, uint64_t oldest) {
+static void on_end(void *context, enum wire_status_code status, uint64_t oldest) {
     assert_int_equal(status, WIRE_DENIED);
     told++;
 }
@@ -67,7 +67,7 @@ static bool refuse_for_quota(struct fake_cluster *fake, uint32_t node,
     return true;
 }
 
-static void count_end(void *context, uint16_t status, uint64_t oldest) {
+static void count_end(void *context, enum wire_status_code status, uint64_t oldest) {
     told++;
 }
 
@@ -92,7 +92,7 @@ static void only_a_new_watch_ends_at_the_quota(void **state) {
 }
 
 static void on_taken(void *context, uint8_t space, const char *name, uint32_t length,
-                     uint64_t token, uint16_t reason) {
+                     uint64_t token, enum wire_status_code reason) {
     told++;
 }
 

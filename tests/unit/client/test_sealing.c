@@ -86,7 +86,7 @@ static void on_event(void *context, const struct wire_happened *event) {
     events++;
 }
 
-static void on_end(void *context, uint16_t status, uint64_t revision) {
+static void on_end(void *context, enum wire_status_code status, uint64_t revision) {
     watch_end = status;
 }
 

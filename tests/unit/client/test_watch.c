@@ -35,7 +35,7 @@ static void on_happened(void *context, const struct wire_happened *happened) {
     if (seen->close) assert_true(engine_watch_close(seen->harness->engine, seen->close));
 }
 
-static void on_end(void *context, uint16_t status, uint64_t oldest) {
+static void on_end(void *context, enum wire_status_code status, uint64_t oldest) {
     struct seen *seen = context;
     assert_false(seen->ended);
     seen->ended = 1;

@@ -82,7 +82,7 @@ static void plan_write(struct job *job) {
     plan_put(&job->plan, TEXT("key"), TEXT("value"), 0, 0);
 }
 
-static void expect_timeout(struct job *job, uint16_t status) {
+static void expect_timeout(struct job *job, enum wire_status_code status) {
     assert_int_equal(status, ENGINE_TIMEOUT);
     timed_out++;
 }

@@ -27,7 +27,7 @@ static void wake(struct upstream *woken) {}
 
 static void ignore_progress(void *context, const struct engine_progress *progress) {}
 
-static void must_not_end(void *context, uint16_t status) {
+static void must_not_end(void *context, enum wire_status_code status) {
     fail_msg("it has ended with status %u", status);
 }
 
@@ -119,7 +119,7 @@ static bool answer_low(struct fake_cluster *fake, uint32_t node, const struct wi
     return true;
 }
 
-static void ignore_news(void *context, enum syncer_news news, uint16_t status) {}
+static void ignore_news(void *context, enum syncer_news news, enum wire_status_code status) {}
 
 static int start_syncer(void **state) {
     set_up(state);

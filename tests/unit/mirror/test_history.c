@@ -62,7 +62,7 @@ static void events_do_not_undo_what_a_later_page_has_loaded(void **state) {
     mirror_free(mirror);
 }
 
-static void note(void *context, uint16_t status) {
+static void note(void *context, enum wire_status_code status) {
     *(int *)context = status;
 }
 

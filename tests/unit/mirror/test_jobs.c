@@ -28,7 +28,7 @@ static void plan_large_put(struct job *job) {
     plan_put(&job->plan, TEXT("k"), (struct bytes){value, sizeof value}, 0, 0);
 }
 
-static void note_frame(struct job *job, uint16_t status) {
+static void note_frame(struct job *job, enum wire_status_code status) {
     assert_int_equal(status, ENGINE_TIMEOUT);
     lowest_frame = MIN(lowest_frame, (uintptr_t)__builtin_frame_address(0));
     highest_frame = MAX(highest_frame, (uintptr_t)__builtin_frame_address(0));

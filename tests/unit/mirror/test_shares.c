@@ -157,7 +157,7 @@ static void assert_other_was_early(size_t most) {
     assert_in_range(strchr(order->str, 'o') - order->str, 0, most);
 }
 
-static void end_wait(void *letter, uint16_t status) {
+static void end_wait(void *letter, enum wire_status_code status) {
     note(letter);
 }
 
@@ -349,7 +349,7 @@ static void plan_large_put(struct job *job) {
     plan_put(&job->plan, TEXT("k"), (struct bytes){value, ((struct put *)job)->bytes}, 0, 0);
 }
 
-static void end_put(struct job *job, uint16_t status) {
+static void end_put(struct job *job, enum wire_status_code status) {
     note(letter_of(job->upstream->share));
 }
 

@@ -63,7 +63,7 @@ static int open_file(void *context) {
     return file = memfd_create("snapshot", MFD_CLOEXEC);
 }
 
-static void end(void *context, uint16_t status, uint64_t bytes) {
+static void end(void *context, enum wire_status_code status, uint64_t bytes) {
     ended = status;
 }
 

@@ -10,7 +10,7 @@ struct counted_wait {
     uint16_t status;
 };
 
-static void end_in_order(void *context, uint16_t status) {
+static void end_in_order(void *context, enum wire_status_code status) {
     struct counted_wait *wait = context;
     assert_int_equal(wait->number, (*wait->ended)++);
     wait->status = status;

@@ -76,7 +76,7 @@ enum wire_status_code __wrap_backlog_call(struct upstream *upstream, const struc
 __typeof__(engine_mark_paced) __wrap_engine_mark_paced;
 void __wrap_engine_mark_paced(struct engine *engine, uint64_t secret) {}
 
-static void expect_success(void *context, uint16_t status) {
+static void expect_success(void *context, enum wire_status_code status) {
     assert_int_equal(status, WIRE_OK);
 }
 
