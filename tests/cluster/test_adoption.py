@@ -157,6 +157,7 @@ class Members(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         shutil.move(cluster.folder / f"old/node-{number}", cluster.config(number).parent)
         nodes = re.search("^nodes = (.*)", cluster.config(number).read_text(), re.M)[1]
+        self.assertIn("bootstrap = off", cluster.config(number).read_text())
         own = f"[node]\ndata_dir = {cluster.data(number)}\n"
         cluster.configure(number, cluster.config(1).read_text(), FEW, f"{own}id = {number}\n[cluster]\nnodes = {nodes}")
         cluster.configure(number, f"[status]\nlisten = {cluster.endpoint(number)}")
@@ -170,7 +171,6 @@ class Members(unittest.TestCase):
             nodes, warnings = self.extend(cluster, 4)
             self.assertEqual(nodes, [1, 2, 3, 4])
             self.assertIn("keys = 12'", warnings)  # less than the default
-            self.assertIn("bootstrap = off", cluster.config(4).read_text())
             cluster.start(4)
             cluster.conclave("member", "replace", 2, "--with", f"4@{cluster.endpoint(4)}", "--wait", "1m")
             cluster.nodes[4].await_text(ADOPTS)

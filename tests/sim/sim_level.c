@@ -3,7 +3,7 @@
 #include "serve/serve_internal.h"
 #include "sim_internal.h"
 
-static const struct sim *current; // for the function that the linker puts in the product's place
+static const struct sim *current; // for the wrapper below. NULL: a test runs the nodes itself
 
 uint64_t sim_hold_end_ns(const struct sim *sim) {
     const struct sim_options *options = &sim->options;
@@ -28,7 +28,8 @@ void sim_level_step(struct sim *sim, struct sim_machine *machine) {
 // NOLINTBEGIN(bugprone-reserved-identifier)
 __typeof__(service_propose_level) __real_service_propose_level, __wrap_service_propose_level;
 bool __wrap_service_propose_level(struct service *service, uint32_t to) {
-    bool begins_low = sim_holds_level(current) && machine_level(service->machine) == 0;
+    bool begins_low =
+        current != NULL && sim_holds_level(current) && machine_level(service->machine) == 0;
     return __real_service_propose_level(service, begins_low ? FEATURE_LEVEL_OLDEST_SERVED : to);
 }
 // NOLINTEND(bugprone-reserved-identifier)

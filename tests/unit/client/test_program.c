@@ -332,8 +332,10 @@ static void exit_in_a_callback_waits_for_no_other_callback(void **state) {
 
 // The process of the test has taken this lock, so others wait for it.
 static const char *taken;
+// The handle has no thread, because ThreadSanitizer starts none in the child of such a process.
 static conclave_t *take(const char *name) {
-    conclave_t *handle = live_open();
+    conclave_t *handle;
+    ok(conclave_open(&(struct conclave_options){live_endpoints(), .polled = true}, &handle, NULL));
     ok(live_lock(handle, taken = name, live_lease(handle, TTL_MS), 0, NULL));
     return handle;
 }
