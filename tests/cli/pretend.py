@@ -33,6 +33,8 @@ def crc32c(data):
 
 def answer(request, said):
     """The frame that answers a status request, or refuses a report; None for anything else."""
+    if len(request) < 80:  # such as a probe
+        return None
     head, _, _, session, sequence, op = struct.unpack_from("<HHIQQH", request, 48)
     if head != REQUEST or op not in (STATUS, REPORT, WAITS):
         return None
