@@ -86,8 +86,8 @@ class Cache(unittest.IsolatedAsyncioTestCase):
         os.waitpid(child, 0)
         with conclave.Client(timeout=1) as hasty:
             self.assertRaisesRegex(conclave.UnknownOutcome, "caches the key", hasty.put, self.name, "new")
-        patient = self.enterContext(conclave.Client(timeout=30))
-        writer = threading.Thread(target=patient.put, args=(self.name, "new"))
+        waiting = self.enterContext(conclave.Client(timeout=30))
+        writer = threading.Thread(target=waiting.put, args=(self.name, "new"))
         writer.start()
         self.assertEqual(self.client.get_cached(self.name).value, b"old")
         writer.join()
