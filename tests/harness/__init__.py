@@ -26,6 +26,8 @@ Run it with `tests/harness/run.sh BUILD FILE [CLASS...]`. In meson.build, that p
     browser     a headless Chromium
     waiting     eventually()
     faults      pauses, cuts in the network, delayed datagrams, wrong clocks
+    subnet      hosts that vanish, thousands of addresses, slow links, the usual socket buffers
+    watchers    a client on each of those addresses
     metrics     pages of metrics
     processes   any program in the background
     programs    where the built programs are

@@ -1,4 +1,4 @@
-"""Clusters on 127.0.0.1: a Cluster has a process for each node, and Dev is `conclave dev`.
+"""Clusters on 127.0.0.1 or in a Subnet: a Cluster has a process for each node, and Dev is `conclave dev`.
 
 Both have `endpoints`, a `folder` for files, and the command line. The end of a `with` block ends the processes, and
 removes the folder unless it is the caller's. `build` is that of the nodes, if it is not the usual one.
@@ -35,6 +35,10 @@ locks = 64
 claims = 64
 keys = 4096
 """
+DPDK_PORT = """[port]
+type = dpdk
+eal = --no-huge -m 128 --no-shconf --no-pci --no-telemetry --vdev net_af_packet0,iface=eth0,framecnt=4096,qdisc_bypass=0
+"""
 
 
 class CommandLine:
@@ -70,16 +74,29 @@ class Cluster(CommandLine):
     `settings` changes those of SMALL_NODE. With `secure`, the files are those that `conclave cluster new` writes into
     the folder's `cluster`, and `options` are further words for that command. With `pre_shared = on`, the nodes also get
     a secret. Without `bootstrap`, they wait for `conclave cluster init`, as by default.
+
+    In a `subnet`, each node has a Host in `hosts`, and `port` may be "dpdk".
     """
 
     def __init__(
-        self, size=1, settings="", groups=1, secure=False, options=(), folder=None, build=None, bootstrap=True
+        self,
+        size=1,
+        settings="",
+        groups=1,
+        secure=False,
+        options=(),
+        folder=None,
+        build=None,
+        bootstrap=True,
+        subnet=None,
+        port="udp",
     ):
         self.folder = Path(folder or tempfile.mkdtemp(prefix="cluster.", dir=temporary_disk()))
         self._owns_folder = not folder
         self.build, self.nodes, self._runs = build, {}, []
         first = free_ports(size * groups)
         self.ports = {number + 1: first + number * groups for number in range(size)}
+        self.hosts = {number: subnet.add_host(for_dpdk=port == "dpdk") for number in self.ports} if subnet else {}
         self.endpoints = ",".join(map(self.endpoint, self.ports))
         members = ",".join(f"{number}@{self.endpoint(number)}" for number in self.ports)
         if secure:
@@ -90,6 +107,8 @@ class Cluster(CommandLine):
                 self.config(number).parent.mkdir(parents=True)
                 self.config(number).write_text(f"[cluster]\nid = 1\nnodes = {members}\n[node]\nid = {number}")
             own = f"[node]\ndata_dir = {self.data(number)}\n" + (f"[cluster]\ngroups = {groups}" if groups > 1 else "")
+            own += "\n[security]\nopen = on" if subnet and not secure else ""
+            own += "\n" + {"udp": "", "dpdk": DPDK_PORT}[port]
             self.configure(number, own, SMALL_NODE, "[cluster]\nbootstrap = on" if bootstrap else "", settings)
         if secure and "pre_shared = on" in settings:
             self._add_secret()
@@ -113,7 +132,7 @@ class Cluster(CommandLine):
                 shutil.rmtree(self.folder)
 
     def endpoint(self, number):
-        return f"127.0.0.1:{self.ports[number]}"
+        return f"{self.hosts[number].address if self.hosts else '127.0.0.1'}:{self.ports[number]}"
 
     def config(self, number):
         return self.folder / f"cluster/node-{number}/node.ini"
@@ -131,7 +150,8 @@ class Cluster(CommandLine):
         env = ({"LSAN_OPTIONS": "detect_leaks=0"} if self.credentials else {}) | (env or {})
         for number in numbers or self.ports:
             assert number not in self.nodes, f"node {number} runs already"
-            self.nodes[number] = Process(program(CONCLAVED, self.build), "--config", self.config(number), env=env)
+            start = self.hosts[number].start if self.hosts else Process
+            self.nodes[number] = start(program(CONCLAVED, self.build), "--config", self.config(number), env=env)
             self._runs.append((number, self.nodes[number]))
 
     def _end(self, numbers, signal, finish):
@@ -148,6 +168,17 @@ class Cluster(CommandLine):
 
     def stop(self, *numbers):
         self._end(numbers, SIGTERM, Process.stop)
+
+    def switch_off(self, *numbers):
+        """The hosts of these nodes vanish."""
+        for number in numbers:
+            self.hosts[number].switch_off()
+        self.kill(*numbers)
+
+    def switch_on(self, *numbers):
+        for number in numbers:
+            self.hosts[number].switch_on()
+        self.start(*numbers)
 
     def erase(self, number):
         """The data of a node that does not run."""

@@ -3,8 +3,6 @@ trial_env = {'PYTHONDONTWRITEBYTECODE': '1'}
 test('trial_checker', find_program('test_checker.py'), env: trial_env, suite: ['trial', 'ci'])
 test('trial_verdict', find_program('test_trial.py'), env: trial_env, suite: ['trial', 'ci'])
 workload_native = executable('workload_native', 'clients/native.c', dependencies: client_dep)
-# Programs without a sanitizer load it too.
-preload_args = get_option('fuzz') ? ['-fno-sanitize=fuzzer-no-link', '-Wno-unused-command-line-argument'] : []
 wrong_clock = shared_module('wrong_clock', 'wrong_clock.c', override_options: ['b_sanitize=none'],
   c_args: preload_args)
 # Python cannot load a sanitized library. Such a build takes part through --gateways or --nodes.
