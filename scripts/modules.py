@@ -62,7 +62,7 @@ MODULES: dict[str, tuple[str, str]] = {
                          "proof.h recipes.h trace.h "
                          "watch.h", "include"),
     "base": ("alarm.h base.h clocks.h conclave_random.h duration.h histogram.h log_output.h logging.h "
-             "program_path.h published.h standard_files.h yielding.h", ""),
+             "program_path.h published.h standard_files.h thread_limit.h yielding.h", ""),
     "base/settings": ("settings.h variables.h", ""),
     "protocol/wire": ("address.h command_pack.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h "
         "path.h operations.def node_report.h number_clock.h wire.h commit.h feed.h byzantine.h "
