@@ -59,4 +59,3 @@ class WriteBudget(unittest.TestCase):
             with load(cluster):
                 cluster.nodes[1].await_text(FOUND)
                 eventually(lambda: 0 < cluster.counter(1, "wal.write_budget") < 250, "a budget near the limit")
-                self.assertGreater(cluster.counter(1, "wal.limits_found"), 0)

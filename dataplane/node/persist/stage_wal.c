@@ -134,8 +134,6 @@ static void publish_state(struct stage_wal *stage) {
                               memory_order_relaxed);
     atomic_store_explicit(&stage->counters[WAL_COUNT_WRITE_BUDGET], stage->budget.rate,
                           memory_order_relaxed);
-    atomic_store_explicit(&stage->counters[WAL_COUNT_LIMITS_FOUND], stage->budget.limit.findings,
-                          memory_order_relaxed);
     atomic_store_explicit(&stage->append_ns, write_budget_log_ns(&stage->budget),
                           memory_order_relaxed);
     atomic_store_explicit(&stage->used_percent, store_wal_used_percent(stage->store),
