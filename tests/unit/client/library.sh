@@ -22,7 +22,7 @@ declared=$(printf '%s\n' "$declared" conclave_private_{open,handles_open,keep_co
 same "declared (<) and exported by the shared library (>)" "$declared" \
     "$(nm -D --defined-only "$shared" | awk '$2 == "T" {sub(/@.*/, "", $3); print $3}' | sort)"
 same "declared (<) and seen in the static library (>)" "$declared" \
-    "$(nm --extern-only --defined-only "$static" 2> /dev/null | awk 'NF == 3 {print $3}' | sort)"
+    "$(nm --extern-only --defined-only "$static" 2> /dev/null | awk 'NF == 3 && $3 != "___asan_globals_registered" {print $3}' | sort)"
 
 [[ $(readelf -d "$shared") == *NODELETE* ]] || { echo "dlclose() would unload the code of running lookups"; failed=1; }
 
