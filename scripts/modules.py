@@ -68,7 +68,7 @@ MODULES: dict[str, tuple[str, str]] = {
         "path.h operations.def node_report.h number_clock.h wire.h commit.h feed.h byzantine.h "
         "local_backup.h node_counters.def",
         ""),
-    "protocol/names": ("names.h gso.h", "protocol/wire"),
+    "protocol/names": ("names.h gso.h sender.h", "protocol/wire"),
     "tools/remote": ("byte_array.h grpc.h login.h", "protocol/names"),
     "protocol/registry": ("registry_format.h registry_protocols.h registry_protocols.def registry_warnings.h "
                           "registry_warnings.def", "protocol/wire"),

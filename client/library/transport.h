@@ -40,6 +40,7 @@ struct transport {
     uint64_t sends_failed;
     const char *problem;  // a sentence for conclave_problem(); NULL: the last datagram was sent
     uint64_t gso_refused; // batches that the kernel refused. Their datagrams went one by one
+    uint64_t sockets_replaced; // because they were full: see sender.h
 };
 
 // Where handles get their transports from.

@@ -3,6 +3,8 @@
 // The way through the kernel costs more than all the rest of a request. So datagrams of the same
 // length for the same node take it together, as a batch (UDP_SEGMENT and UDP_GRO). The engine says
 // which datagrams may share a batch.
+//
+// Datagrams for dead nodes fill a socket, so the transport then sends through another (sender.h).
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +19,7 @@
 
 #include "gso.h"
 #include "names.h"
+#include "sender.h"
 #include "transport.h"
 
 #define REFUSED                                                                                    \
@@ -40,6 +43,7 @@ struct control { // the length of a batch's segments, for the kernel or from it
 
 struct transport_socket {
     struct transport transport; // first: ops get this
+    struct sender sender;
     int family;
     enum gso_setting gso; // from the environment
     bool sends_gso;
@@ -66,7 +70,7 @@ static struct engine_datagram transport_socket_take_datagram(struct socket_batch
 static int send_gso(const struct transport_socket *udp, const struct socket_batch *batch) {
     union socket_address to;
     socklen_t to_length = endpoint_to_socket(batch->endpoint, udp->family, &to);
-    int fd = udp->transport.fd;
+    int fd = udp->sender.fd;
     if (to_length == 0) return EAFNOSUPPORT;
     if (batch->length <= batch->segment)
         return sendto(fd, batch->bytes, batch->length, MSG_NOSIGNAL, &to.any, to_length) < 0 ? errno
@@ -91,6 +95,10 @@ static void socket_flush(struct transport *transport, uint64_t now_ns) {
             (!udp->sends_gso || gso_is_paused(&udp->refusals, now_ns, part.endpoint)))
             part.length = part.segment;
         int error = send_gso(udp, &part);
+        if (error == EAGAIN) {
+            transport->sockets_replaced += sender_replace(&udp->sender, now_ns);
+            error = send_gso(udp, &part);
+        }
         if (part.length > part.segment &&
             gso_note_error(&udp->refusals, now_ns, part.endpoint, error)) {
             transport->gso_refused++;
@@ -203,7 +211,10 @@ static int create_socket(struct transport_socket *udp) {
 // The new socket gets the old descriptor's number, because the program may have given that number
 // to an event loop.
 static bool socket_unshare(struct transport *transport) {
-    int fd = create_socket((struct transport_socket *)transport);
+    struct transport_socket *udp = (struct transport_socket *)transport;
+    sender_end(&udp->sender);
+    sender_begin(&udp->sender, transport->fd);
+    int fd = create_socket(udp);
     bool replaced = fd >= 0 && dup3(fd, transport->fd, O_CLOEXEC) >= 0;
     if (fd >= 0) (void)close(fd);
     transport->problem = replaced ? NULL : REFUSED;
@@ -218,6 +229,7 @@ static void socket_use_ipv6(struct transport *transport) {
 }
 
 static void socket_close(struct transport *transport) {
+    sender_end(&((struct transport_socket *)transport)->sender);
     (void)close(transport->fd);
     free(transport);
 }
@@ -254,6 +266,7 @@ static enum conclave_status socket_open(void *context, struct transport **transp
         return CONCLAVE_SYSTEM;
     }
     udp->transport = (struct transport){.ops = &socket_ops, .fd = fd};
+    sender_begin(&udp->sender, fd);
     *transport = &udp->transport;
     return CONCLAVE_OK;
 }

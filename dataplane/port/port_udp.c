@@ -11,6 +11,7 @@
 // waits.
 //
 // On a socket bound to all addresses, the port chooses the source of each batch (udp_sources.h).
+// Datagrams for dead hosts fill a socket, so the port then sends through another one (sender.h).
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
@@ -27,6 +28,7 @@
 #include "gso.h"
 #include "names.h"
 #include "port/port.h"
+#include "sender.h"
 #include "udp_sources.h"
 
 // Control messages: SO_RXQ_OVFL and UDP_GRO come with received datagrams, UDP_SEGMENT goes with a
@@ -56,6 +58,7 @@ struct gso_batch { // datagrams that are sent together. They are neighbours in t
 struct port_udp {
     struct port port; // first: ops get this
     int fd;
+    struct sender sender;
     int family;                  // AF_INET6 with address :: also serves IPv4
     bool takes_gso;              // the kernel can send GSO batches
     uint32_t overruns;           // the last total that SO_RXQ_OVFL has reported
@@ -268,13 +271,22 @@ static uint32_t count_sent(struct port_udp *udp, const struct gso_batch *batches
     return packets;
 }
 
+// Sends batches from this one on. Returns their number, or -1 with errno.
+static int send_from(struct port_udp *udp, uint32_t first) {
+    const int flags = MSG_DONTWAIT | MSG_NOSIGNAL;
+    int done = sendmmsg(udp->sender.fd, udp->tx + first, udp->batch_count - first, flags);
+    if (done > 0 || errno != EAGAIN) return done;
+    if (sender_replace(&udp->sender, udp->now_ns))
+        port_count(&udp->port, PORT_COUNT_TX_SOCKETS_REPLACED, 1);
+    return sendmmsg(udp->sender.fd, udp->tx + first, udp->batch_count - first, flags);
+}
+
 // Sends the batches, and skips any that the kernel refuses. Stops at a batch whose datagrams must
 // go one by one. Returns how many datagrams have been sent or dropped.
 static uint32_t send_batches(struct port_udp *udp, uint32_t total, uint32_t *sent) {
     for (uint32_t next = 0; next < udp->batch_count;) {
         const struct gso_batch *batch = &udp->batches[next];
-        int done =
-            sendmmsg(udp->fd, udp->tx + next, udp->batch_count - next, MSG_DONTWAIT | MSG_NOSIGNAL);
+        int done = send_from(udp, next);
         if (done > 0) {
             *sent += count_sent(udp, batch, (uint32_t)done);
             next += (uint32_t)done;
@@ -322,6 +334,7 @@ static int udp_wait_fd(struct port *port) {
 
 static void udp_close(struct port *port) {
     struct port_udp *udp = (struct port_udp *)port;
+    sender_end(&udp->sender);
     close(udp->fd);
     free(udp->sources);
     free(udp);
@@ -444,6 +457,7 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
         free(udp);
         return NULL;
     }
+    sender_begin(&udp->sender, udp->fd);
     if (options->buffer_bytes != 0) set_buffers(udp->fd, options->buffer_bytes);
     // This may fail. It only counts lost datagrams.
     setsockopt(udp->fd, SOL_SOCKET, SO_RXQ_OVFL, &(int){1}, sizeof(int));

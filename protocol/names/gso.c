@@ -8,11 +8,12 @@
 // With this option on descriptor -1 or -2, a program asks VMA and XLIO for their extra functions.
 #define SO_ACCELERATOR_API 2800
 
+// `context` has the beginnings of file names, and then NULL.
 static int is_accelerator(struct dl_phdr_info *library, size_t size, void *context) {
-    static const char *const names[] = {"libvma.so", "libvma-", "libxlio.so", "libxlio-"};
+    const char **names = context;
     const char *slash = strrchr(library->dlpi_name, '/');
     const char *name = slash != NULL ? slash + 1 : library->dlpi_name;
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+    for (size_t i = 0; names[i] != NULL; i++)
         if (strncmp(name, names[i], strlen(names[i])) == 0) return 1;
     return 0;
 }
@@ -25,7 +26,13 @@ bool gso_accelerator_is_loaded(void) {
         socklen_t length = sizeof functions;
         if (getsockopt(fd, SOL_SOCKET, SO_ACCELERATOR_API, &functions, &length) == 0) return true;
     }
-    return dl_iterate_phdr(is_accelerator, NULL) != 0;
+    const char *names[] = {"libvma.so", "libvma-", "libxlio.so", "libxlio-", NULL};
+    return dl_iterate_phdr(is_accelerator, (void *)names) != 0;
+}
+
+bool gso_sockets_are_imitated(void) {
+    const char *names[] = {"libonload.so", NULL};
+    return gso_accelerator_is_loaded() || dl_iterate_phdr(is_accelerator, (void *)names) != 0;
 }
 
 // A kernel that does not know UDP_SEGMENT would send a GSO batch as one datagram. Without UDP_GRO,

@@ -29,6 +29,7 @@ enum gso_setting { GSO_AUTO, GSO_ON, GSO_OFF }; // auto: on, except under VMA an
 // True: the process has NVIDIA's VMA or XLIO. These libraries let the kernel accept the option
 // UDP_SEGMENT, but then send a GSO batch as one long datagram.
 bool gso_accelerator_is_loaded(void);
+bool gso_sockets_are_imitated(void); // by one of these, or by Onload
 // Prepares a new UDP socket. True: the socket may send GSO batches.
 bool gso_enable(int fd, enum gso_setting setting);
 

@@ -1,6 +1,8 @@
 test('port_udp', executable('test_port_udp', 'test_port_udp.c', dependencies: [cmocka, port_udp_dep]), suite: 'unit')
 test('port_udp_routes', executable('test_port_udp_routes', 'test_port_udp_routes.c',
   dependencies: [cmocka, port_udp_dep]), suite: 'unit')
+test('port_sender', executable('test_port_sender', 'test_port_sender.c', dependencies: [cmocka, port_udp_dep]),
+  suite: 'unit')
 
 program = executable('test_port_gso', 'test_port_gso.c', '../../../client/library/transport_socket.c',
   include_directories: [inc_public, include_directories('../../../client/library')],
