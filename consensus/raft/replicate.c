@@ -12,6 +12,10 @@
 // Every message carries the commit index, which followers need for their watchers. When the last
 // entry is committed, no further message may be due until the next heartbeat. The leader then sends
 // a commit notice: an ordinary AppendEntries without entries.
+//
+// A peer that has been silent for an election timeout gets no commit notices, and is not asked to
+// confirm reads. So a dead host costs one window of entries, and then only the heartbeats. Its
+// reply to any of these ends that.
 #include "raft_internal.h"
 
 void raft_truncate(struct raft *raft, uint64_t from) {
@@ -110,11 +114,18 @@ static void send_new_entries(struct raft *raft, struct raft_peer *peer) {
     }
 }
 
+static bool is_silent(const struct raft *raft, const struct raft_peer *peer) {
+    return raft->now_ns - peer->heard_ns > raft->options.election_ns;
+}
+
 // For a heartbeat, a commit notice, or a read that needs a confirmation. Any message serves.
 static bool needs_context(const struct raft *raft, const struct raft_peer *peer) {
-    return peer->context_sent < raft->context &&
-           (peer->context_sent < raft->context_for_all ||
-            (peer->context_sent < raft->context_awaited && !raft_defers(raft, peer)));
+    if (peer->context_sent >= raft->context) return false;
+    if (is_silent(raft, peer))
+        return peer->context_sent <
+               raft->heartbeats[(raft->heartbeat_next - 1) % RAFT_HEARTBEATS].context;
+    return peer->context_sent < raft->context_for_all ||
+           (peer->context_sent < raft->context_awaited && !raft_defers(raft, peer));
 }
 
 static void send_early_heartbeat(struct raft *raft, struct raft_peer *peer) {
@@ -176,8 +187,8 @@ static void send_commit_notice(struct raft *raft) {
     raft->context_awaited = max_u64(raft->context_awaited, context);
     if (raft->context_for_all >= context) return;
     raft->context_for_all = context;
-    for (uint32_t i = 0; i < raft->peer_count; i++)
-        RAFT_COUNT_N(raft, COMMIT_NOTICES, raft->peers[i].context_sent < context);
+    for (const struct raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
+        RAFT_COUNT_N(raft, COMMIT_NOTICES, peer->context_sent < context && !is_silent(raft, peer));
 }
 
 void raft_replicate(struct raft *raft) {

@@ -88,6 +88,31 @@ static void test_read_replaces_the_notice(void **state) {
     assert_told_once();
 }
 
+// Peer 3 does not answer. Returns the number of messages that it has got.
+static uint32_t commit_and_read_without_3(void) {
+    solo_forget(&s);
+    propose();
+    solo_write(&s);
+    solo_hear_ack(&s, 2, raft_last(s.raft));
+    pass_ns(HEARTBEAT / 5);
+    solo_read(&s, 1);
+    solo_step(&s);
+    solo_hear_ack(&s, 2, raft_last(s.raft));
+    assert_true(solo_sent(&s, WIRE_APPEND, 2) >= 2);
+    return solo_sent(&s, WIRE_APPEND, 3);
+}
+
+static void test_silent_peer_gets_only_heartbeats_until_it_answers(void **state) {
+    uint32_t messages = 0;
+    for (uint64_t i = 0; i <= WINDOW + 5 * ELECTION / HEARTBEAT; i++) commit_and_read_without_3();
+    for (uint64_t i = 0; i < 4 * 5; i++) messages += commit_and_read_without_3();
+    assert_int_equal(messages, 4);
+    while (commit_and_read_without_3() == 0) continue;
+    solo_hear_ack(&s, 3, solo_last_sent(&s, WIRE_APPEND, 3)->append.prev_index);
+    solo_hear_ack(&s, 3, solo_last_sent(&s, WIRE_APPEND, 3)->append.prev_index);
+    for (uint32_t i = 0; i < 3; i++) assert_true(commit_and_read_without_3() > 0);
+}
+
 SUITE(raft_notice) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_idle_leader_tells_in_the_next_step, lead_idle, end),
@@ -95,6 +120,8 @@ SUITE(raft_notice) {
         cmocka_unit_test_setup_teardown(test_last_commit_of_a_burst_is_told, lead_busy, end),
         cmocka_unit_test_setup_teardown(test_entry_replaces_the_notice, lead_busy, end),
         cmocka_unit_test_setup_teardown(test_read_replaces_the_notice, lead_busy, end),
+        cmocka_unit_test_setup_teardown(test_silent_peer_gets_only_heartbeats_until_it_answers,
+                                        lead_idle, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
