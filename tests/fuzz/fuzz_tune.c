@@ -32,6 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     (void)format_pmd(text, "0x8086", "0x1592");
     (void)format_cgroup(text, "cpu");
     (void)format_route(text, 0x0100000a);
+    (void)format_on_link(text, "eth0");
     (void)format_row(text, "eth0");
     for (const char *c = text_quoted(text); *c; c++) MUST(*c >= ' ' && *c <= '~');
     MUST(!strchr(text_shown(text), '\033'));

@@ -56,6 +56,7 @@ class Host:
             "proc/irq/30/smp_affinity_list": "0-3",
             "proc/sys/net/core/rmem_max": 4194304,
             "proc/sys/net/core/wmem_max": 4194304,
+            "proc/sys/net/ipv4/neigh/default/gc_thresh3": 1024,
         }
         for path, text in files.items():
             self.write(path, text)

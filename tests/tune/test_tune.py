@@ -21,6 +21,7 @@ RECORD = "run/conclave-tune/undo.json"
 GOVERNOR = f"{CPU}/cpu5/cpufreq/scaling_governor"
 TRANSPARENT = "sys/kernel/mm/transparent_hugepage/enabled"
 RMEM = "proc/sys/net/core/rmem_max"
+SUBNET = ROUTES + "\ntune0\t0000000A\t00000000\t0001\t0\t0\t0\t"  # the mask follows, lowest byte first
 MOUNTINFO = "proc/self/mountinfo"
 NO_PAGES = {f"{PAGES}/nr_hugepages": 0, f"{PAGES}/free_hugepages": 0}
 UNFLUSHED = {
@@ -72,6 +73,8 @@ PLANTED = [
     ("net.shared", XDP, {}, BROKEN, "another interface"),
     ("net.receive_buffer", UDP, {RMEM: 212992}, BETTER, f"echo 4194304 > /{RMEM}"),
     ("net.send_buffer", UDP, {"proc/sys/net/core/wmem_max": 212992}, BETTER, "echo 4194304 >"),
+    ("net.neighbours", UDP, {"proc/net/route": SUBNET + "00F0FFFF"}, BETTER, "echo 4096 > /proc/sys/net/ipv4/neigh"),
+    ("net.neighbours", UDP, {"proc/net/route": SUBNET + "000000FF"}, BETTER, "echo 32768 >"),
     ("net.driver", DPDK, {f"{PCI}/{CARD}/driver": None}, BROKEN, f"--bind=vfio-pci {CARD}"),
     ("net.driver", DPDK, {f"{PCI}/{CARD}/vendor": "0x15b3"}, BROKEN, f"--bind=mlx5_core {CARD}"),
     ("net.driver", DPDK.replace(CARD, DRIVE), {}, BROKEN, "Correct the address"),
@@ -147,6 +150,10 @@ class Checks(Case):
             )
             self.assertIn("median", result["checks"]["disk.synced_write"]["current"])
         self.assertEqual(host.files(), before)
+
+    def test_the_usual_table_of_neighbours_holds_a_small_subnet(self):
+        check = self.new_host({"proc/net/route": SUBNET + "00FCFFFF"}).tune(UDP)["checks"]["net.neighbours"]
+        self.assertEqual((check["result"], check["current"]), ("ok", "1024"))
 
     def test_planted(self):
         for name, config, files, grade, fix in PLANTED:

@@ -1,4 +1,4 @@
-// Checks network cards, their drivers, and socket buffers.
+// Checks network cards, their drivers, socket buffers, and the table of neighbours.
 #include <inttypes.h>
 #include <net/if.h>
 
@@ -10,6 +10,8 @@
 #define MTU_WHOLE    (WIRE_FRAME_MAX + IPV4_HEADERS)
 #define MTU_XDP_MAX  3498u
 #define MTU_HALVES   (PATH_NARROW_MAX + IPV6_HEADERS)
+
+#define USUAL_NEIGHBOURS 1024u // the default of gc_thresh3
 
 static bool is(struct fact fact, const char *words) {
     return fact.text && text_among(fact.text, words);
@@ -116,6 +118,24 @@ static void check_buffer(const char *name, struct fact limit, uint32_t bytes,
     check_fail(check, GRADE_IMPROVABLE,
                "Without CAP_NET_ADMIN, the node gets less than [port] buffer, and drops packets "
                "sooner.",
+               NULL);
+}
+
+// Each host of the subnet needs an entry. A container cannot see the sysctl, which is the host's.
+static void check_neighbours(const struct config *config, const struct net_facts *net,
+                             struct tune_report *report) {
+    const struct fact limit = net->neighbours_max;
+    uint64_t clients = (uint64_t)config->node.limits.sessions + config->node.watches;
+    uint64_t hosts = min_u64(net->on_link, clients), allowed;
+    if (hosts == 0 || (!limit.text && hosts <= USUAL_NEIGHBOURS)) return;
+    struct check *check =
+        report_add(report, "net.neighbours", NULL, text_of("%" PRIu64 " or more", hosts));
+    if (!check_number(check, limit, &allowed)) return;
+    check->current = limit.text;
+    if (allowed >= hosts) return;
+    check_write(check, limit.path, limit.text, text_of("%" PRIu64, hosts));
+    check_fail(check, GRADE_IMPROVABLE,
+               "If more hosts of the subnet are clients, the kernel drops datagrams for them.",
                NULL);
 }
 
@@ -296,4 +316,5 @@ void check_net(const struct config *config, const struct net_facts *net,
     if (config->port.type != CONFIG_UDP) return;
     check_buffer("net.receive_buffer", net->receive_max, config->port.buffer_bytes, report);
     check_buffer("net.send_buffer", net->send_max, config->port.buffer_bytes, report);
+    check_neighbours(config, net, report);
 }

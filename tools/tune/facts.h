@@ -78,9 +78,11 @@ struct net_facts {
     struct card cards[EAL_CARDS_MAX];
     bool has_vfio_pci, has_vfio_iommu;
     struct fact no_iommu_mode, receive_max, send_max; // vfio's parameter; rmem_max; wmem_max
-    struct fact plugins;   // the directory of DPDK's drivers, or a driver that cannot be read
-    const char *installed; // the drivers' names, separated by blanks. NULL: there are none
-    unsigned abi;          // the major number of their libraries
+    struct fact neighbours_max; // gc_thresh3, for the family of a UDP port's address
+    uint64_t on_link;           // addresses that need an entry there, if they send to the node
+    struct fact plugins;        // the directory of DPDK's drivers, or a driver that cannot be read
+    const char *installed;      // the drivers' names, separated by blanks. NULL: there are none
+    unsigned abi;               // the major number of their libraries
     struct service_facts service;
 };
 

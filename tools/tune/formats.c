@@ -139,6 +139,21 @@ const char *format_route(const char *text, uint32_t ip) {
     return best;
 }
 
+uint64_t format_on_link(const char *text, const char *interface) {
+    enum { INTERFACE = 0, GATEWAY = 2, MASK = 7 };
+    struct texts lines = text_split(text, "\n");
+    uint64_t addresses = 0;
+    for (size_t i = 0; i < lines.count; i++) {
+        struct texts row = text_split(lines.at[i], " \t");
+        uint64_t gateway, mask;
+        if (row.count > MASK && strcmp(row.at[INTERFACE], interface) == 0 &&
+            format_hex(row.at[GATEWAY], &gateway) && gateway == 0 &&
+            format_hex(row.at[MASK], &mask))
+            addresses += 1ull << __builtin_popcount(~(uint32_t)mask);
+    }
+    return addresses;
+}
+
 struct texts format_row(const char *text, const char *word) {
     struct texts lines = text_split(text, "\n");
     for (size_t i = 0; i < lines.count; i++) {

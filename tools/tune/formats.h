@@ -27,6 +27,8 @@ bool format_has_mount(const char *text, const char *type);
 const char *format_cgroup(const char *text, const char *controller);
 // Reads /proc/net/route. Returns the interface of the best route. `ip` is in network byte order.
 const char *format_route(const char *text, uint32_t ip);
+// Reads the same file. Returns how many addresses the interface reaches without a router.
+uint64_t format_on_link(const char *text, const char *interface);
 // Returns the first line of a table that begins or ends with `word`, split into words.
 struct texts format_row(const char *text, const char *word);
 

@@ -207,6 +207,15 @@ static struct resolved resolve(const struct host_port *name) {
     return found;
 }
 
+static void read_neighbours(const char *root, const char *interface, bool is_ipv6,
+                            struct net_facts *net) {
+    if (strcmp(interface, "lo") == 0) return;
+    net->neighbours_max =
+        root_read(root, text_of("/proc/sys/net/ipv%d/neigh/default/gc_thresh3", is_ipv6 ? 6 : 4));
+    net->on_link =
+        is_ipv6 ? UINT64_MAX : format_on_link(root_read(root, "/proc/net/route").text, interface);
+}
+
 static void read_udp_card(const struct source *source, struct net_facts *net) {
     const struct config *config = source->config;
     uint32_t own = 0;
@@ -215,8 +224,10 @@ static void read_udp_card(const struct source *source, struct net_facts *net) {
                                 ? (struct resolved){1, {config->listen}}
                                 : resolve(&config->hosts[own]);
     const char *name = NULL;
-    for (uint32_t i = 0; i < found.count && !name; i++)
+    for (uint32_t i = 0; i < found.count && !name; i++) {
         name = find_interface(source->root, found.endpoints[i]);
+        if (name) read_neighbours(source->root, name, found.endpoints[i] & ENDPOINT_IPV6, net);
+    }
     if (name)
         net->cards[net->count++] = read_kernel_card(source->root, name, false);
     else if (found.count == 0)
