@@ -85,6 +85,11 @@ struct risks {
     uint64_t due_ns;                      // the next check
     uint32_t found;                       // enum wire_risk, at the last check
     uint16_t lossy[WIRE_MEMBERS_MAX];     // ids of members whose links lose packets. 0: a free slot
+    struct risks_neighbours {             // the table that the port uses: its own, or the kernel's
+        uint64_t overflows;               // at the last check
+        uint64_t full_until_ns;           // a minute after they have last risen
+        uint32_t limit;                   // of the kernel's
+    } neighbours;
 };
 
 void risks_begin(struct risks *risks, const struct config *config); // before the groups open

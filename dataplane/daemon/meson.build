@@ -19,7 +19,8 @@ topology_dep = declare_dependency(link_with: topology_lib, include_directories: 
 
 host_lib = static_library('conclave_host', 'host.c', 'host_adopt.c', 'host_beacons.c', 'host_hold.c', 'host_releases.c',
   'host_report.c', 'host_security.c', 'host_stages.c', 'host_status.c', 'addresses.c', 'audit_text.c', 'beacon_probe.c', 'groups.c',
-  'groups_status.c', 'handshake_log.c', 'harden.c', 'health_text.c', 'in_use.c', 'risks.c', 'start_check.c',
+  'groups_status.c', 'handshake_log.c', 'harden.c', 'health_text.c', 'in_use.c', 'neighbour_table.c', 'risks.c',
+  'start_check.c',
   include_directories: [inc_port, inc_node, inc_consensus, inc_storage, inc_security],
   dependencies: [names_dep, settings_dep, status_dep, dependency('libseccomp'),
     dpdk_dep.partial_dependency(compile_args: true, includes: true)])

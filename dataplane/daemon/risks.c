@@ -2,13 +2,17 @@
 #include "daemon_internal.h"
 
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include "health.h"
 #include "host_internal.h"
 #include "key_text.h"
 #include "members.h"
+#include "neighbour_table.h"
 #include "start_check.h"
+
+#define FULL_FOR_NS (60 * SECOND_NS) // a table of neighbours counts as full after an overflow
 
 // ---------------------------------------------------------------- looking
 
@@ -69,6 +73,34 @@ static bool find_lost_file(const struct groups *groups, char path[RISK_DETAIL_BY
     return false;
 }
 
+static struct neighbour_table read_neighbours(const struct config *config,
+                                              const struct groups *groups) {
+    struct neighbour_table table = {0};
+    if (config->port.type == CONFIG_DPDK) {
+        for (uint32_t i = 0; i < groups->count; i++)
+            table.overflows += groups->hosts[i]->port->counters[PORT_COUNT_NEIGHBOUR_EVICTIONS];
+    } else if (!config_is_local(config)) {
+        uint64_t bound = config_bound_endpoint(config);
+        table = neighbour_table_read(bound & ENDPOINT_IPV6 ? AF_INET6 : AF_INET);
+        if (bound & ENDPOINT_IPV6 && !endpoint_is_unicast(bound))
+            table.overflows += neighbour_table_read(AF_INET).overflows;
+    }
+    return table;
+}
+
+// Overflows from before the first reading do not count.
+static void watch_neighbours(struct risks *risks, const struct groups *groups, uint64_t now_ns) {
+    struct risks_neighbours *known = &risks->neighbours;
+    const struct neighbour_table table = read_neighbours(risks->started, groups);
+    bool is_own = risks->started->port.type == CONFIG_DPDK;
+    if (now_ns >= known->full_until_ns) known->full_until_ns = 0;
+    if (!is_own && table.limit == 0) return;
+    if (table.overflows > known->overflows && (is_own || known->limit != 0))
+        known->full_until_ns = now_ns + FULL_FOR_NS;
+    known->overflows = max_u64(known->overflows, table.overflows);
+    known->limit = table.limit;
+}
+
 // `detail` gets what only the log may show.
 static bool has_risk(const struct risks *risks, const struct groups *groups, enum wire_risk risk,
                      char detail[RISK_DETAIL_BYTES]) {
@@ -98,6 +130,11 @@ static bool has_risk(const struct risks *risks, const struct groups *groups, enu
                            ? "has shared the blocks of the log with a copy or a snapshot"
                            : "uses copy-on-write for the log");
         return weakness == DISK_SHARES_BLOCKS || weakness == DISK_COPIES_ON_WRITE;
+    case WIRE_RISK_HOST_NEIGHBOURS:
+        (void)snprintf(detail, RISK_DETAIL_BYTES, "gc_thresh3 is %u", risks->neighbours.limit);
+        return risks->neighbours.full_until_ns != 0 && risks->started->port.type == CONFIG_UDP;
+    case WIRE_RISK_OWN_NEIGHBOURS:
+        return risks->neighbours.full_until_ns != 0 && risks->started->port.type == CONFIG_DPDK;
     case WIRE_RISK_OPEN:
     case WIRE_RISK_FILE_LIMIT:
         return (risks->found & risk) != 0;
@@ -172,6 +209,7 @@ void risks_watch(struct risks *risks, struct groups *groups, uint64_t now_ns) {
     if (risks->due_ns == 0) examine_disks(risks, groups);
     risks->due_ns = now_ns + SECOND_NS;
     read_config_again(risks);
+    watch_neighbours(risks, groups, now_ns);
     for (uint32_t risk = 1; risk <= WIRE_RISK_LAST; risk <<= 1) {
         char detail[RISK_DETAIL_BYTES];
         if (has_risk(risks, groups, risk, detail) != ((risks->found & risk) != 0))

@@ -31,6 +31,14 @@ static const struct {
     {WIRE_RISK_FILE_LIMIT, HEALTH_FILE_SIZE_LIMIT,
      "has a limit on the size of files, so writes can fail although its disk has space. Remove "
      "the limit of ulimit -f or LimitFSIZE."},
+    {WIRE_RISK_HOST_NEIGHBOURS, HEALTH_NEIGHBOURS_FULL,
+     "runs on a host whose table of neighbours was full in the last minute, so the kernel drops "
+     "datagrams for further hosts. Raise the sysctl net.ipv4.neigh.default.gc_thresh3, or that of "
+     "ipv6, on the host. 'conclave tune' has the command."},
+    {WIRE_RISK_OWN_NEIGHBOURS, HEALTH_NEIGHBOURS_FULL,
+     "had to forget MAC addresses of active clients in the last minute, so their datagrams are "
+     "late or lost. More hosts talk to it than [limits] sessions and watches together allow. "
+     "Raise them, and restart the node."},
     {WIRE_RISK_OPEN, HEALTH_OPEN_BY_CHOICE,
      "has [security] open = on, so whoever reaches its port can read and change everything. To "
      "change that, see docs/operating/open-to-secure.md."},

@@ -242,12 +242,14 @@ groups:
         expr: >-
           rate(conclave_port_rx_drop_overrun_total[5m]) +
           rate(conclave_port_tx_drop_full_total[5m]) +
+          (rate(conclave_frame_tx_shed_client_total[5m]) or 0 * rate(conclave_port_tx_drop_full_total[5m])) +
           rate(conclave_port_card_rx_missed_total[5m]) > 10
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} loses packets because its buffers are full"
-          description: "Run 'conclave tune', and enlarge the buffers in [port]. (docs/reference/settings.md)"
+          description: >-
+            Run 'conclave tune', and enlarge the buffers in [port], or use a faster link. (docs/reference/settings.md)
       - alert: ConclaveFrequentElections
         expr: conclave:troubles{kind="elections"}
         labels: {severity: warning}
@@ -278,6 +280,13 @@ groups:
         annotations:
           summary: "The link between node {{ $labels.member }} and its leader loses packets"
           description: "Check its cables, the error counters of its cards and switches, and whether it is full."
+      - alert: ConclaveNeighboursFull
+        expr: conclave:troubles{kind="neighbours_full"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.member }} has no room for the MAC addresses of its clients"
+          description: "'conclave status --check' names the limit to raise. (docs/reference/health.md)"
       - alert: ConclaveConfigUnusable
         expr: conclave:troubles{kind="config_unusable"}
         for: 2m

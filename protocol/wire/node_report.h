@@ -63,8 +63,10 @@ enum wire_risk {                     // bits. Only the first group reports them
     WIRE_RISK_COPY_ON_WRITE = 64,    // writes to its log need new space
     WIRE_RISK_FILE_LIMIT = 128,      // RLIMIT_FSIZE
     WIRE_RISK_OPEN = 256,            // no security, and an address that other machines can reach
+    WIRE_RISK_HOST_NEIGHBOURS = 512, // the kernel's neighbour table was full in the last minute
+    WIRE_RISK_OWN_NEIGHBOURS = 1024, // the same for the table of a DPDK port
 };
-#define WIRE_RISK_LAST WIRE_RISK_OPEN
+#define WIRE_RISK_LAST WIRE_RISK_OWN_NEIGHBOURS
 
 struct wire_report {
     struct wire_status status;

@@ -64,6 +64,14 @@ endforeach
 test('xdp_queues', find_program('xdp_queues.sh'), suite: ['cluster', 'ci'])
 test('small_buffer', find_program('small_buffer.sh'), args: meson.project_build_root(),
   depends: cluster_programs, suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 1)
+writer = executable('writer', 'writer.c', include_directories: inc_wire, dependencies: client_dep)
+dead_hosts = [meson.project_build_root(), files('test_dead_hosts.py')]
+test('dead_hosts', python_test, args: [dead_hosts, 'Members', 'Clients'], depends: [subnet_programs, writer],
+  suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 15)
+foreach name : ['3', '5', '7', '9', 'byzantine']
+  test('dead_hosts_' + name, python_test, args: [dead_hosts, 'TwoMinutes.test_' + name],
+    depends: [subnet_programs, writer], suite: ['cluster', 'release'], timeout: cluster_timeout, is_parallel: false)
+endforeach
 test('gso', find_program('gso.sh'), args: [meson.project_build_root(), 'udp'],
   depends: [cluster_programs, accelerator_imitations], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 test('silent_names', find_program('silent_names.sh'), args: meson.project_build_root(),
@@ -112,9 +120,12 @@ test('damaged_disk', python_test,
   depends: cluster_programs, suite: ['cluster', 'release'], timeout: cluster_timeout, priority: 16)
 test('tokens', python_test, args: [meson.project_build_root(), files('test_tokens.py')],
   depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
+full_neighbours = shared_module('full_neighbours', 'full_neighbours.c', override_options: ['b_sanitize=none'],
+  c_args: preload_args)
 foreach name : ['ok_to_stop', 'bootstrap', 'start_check', 'risks', 'backups', 'split_files', 'adoption', 'ranks']
   test(name, python_test, args: [meson.project_build_root(), files('test_' + name + '.py')],
-    depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
+    depends: name == 'risks' ? [subnet_programs, full_neighbours] : [conclaved, conclave_cli],
+    suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
 endforeach
 test('write_budget_nodes', python_test, args: [meson.project_build_root(), files('test_write_budget.py')],
   depends: [conclaved, conclave_cli, conclave_bench], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)

@@ -5,10 +5,11 @@ import unittest
 import urllib.request
 
 from harness.cluster import Cluster
-from harness.faults import lossy_link
+from harness.faults import lossy_link, preloaded
 from harness.network import free_ports
 from harness.processes import Process
 from harness.programs import CONCLAVED, program
+from harness.subnet import Subnet
 from harness.waiting import TIMEOUT_S, eventually
 
 UNHEALTHY = 15
@@ -83,6 +84,17 @@ class Risks(unittest.TestCase):
         self.assertIn(f"files_deleted ({file})", cluster.log(1))
         aside.rename(file)
         self.await_end(cluster, "files_deleted", 1)
+
+    def test_an_overflow_of_the_kernels_neighbours(self):
+        cluster = self.enterContext(Cluster(subnet=self.enterContext(Subnet())))
+        flag = cluster.folder / "full"
+        cluster.kill()
+        cluster.start(env=preloaded("tests/cluster/libfull_neighbours.so", FULL_WHILE=flag))
+        eventually(lambda: cluster.status().get(1, {}).get("uptime_ms", 0) > 1500)
+        self.assertNotIn("neighbours_full", cluster.findings())
+        flag.touch()
+        self.assertIn("gc_thresh3", self.await_finding(cluster, "neighbours_full", "warning")["sentence"])
+        self.assertRegex(cluster.log(1), r"gc_thresh3 is [1-9]")
 
     def test_a_node_that_could_found_a_second_cluster(self):
         cluster = self.enterContext(Cluster(3))

@@ -142,6 +142,17 @@ tests:
   - interval: 1m
     input_series:
       - *scraped
+      - {series: 'conclave_port_rx_drop_overrun_total{instance="a"}', values: 0x30}
+      - {series: 'conclave_port_tx_drop_full_total{instance="a"}', values: 0x30}
+      - {series: 'conclave_port_card_rx_missed_total{instance="a"}', values: 0x30}
+      - {series: 'conclave_frame_tx_shed_client_total{instance="a"}', values: 0+6000x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclavePacketsLost"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
       - {series: 'conclave_raft_prevotes_started_total{instance="a"}', values: 0+1x30}
       - {series: 'conclave_term{instance="a"}', values: 1+1x30}
     promql_expr_test:
@@ -165,6 +176,14 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="ConclaveLinkLossy"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'conclave_findings{instance="a",kind="neighbours_full",level="warning",member="3"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ConclaveNeighboursFull"}', value: 1}]
   - interval: 1m
     input_series:
       - *scraped
