@@ -78,6 +78,8 @@ prints 'news\n1' "${redis[@]}" "$(redis_port 1)" pubsub numsub news
 
 headline "decisions with a zero byte in their names can be forgotten"
 conclave identity set shop shop
+rm shop.pem shop.key # the removal has revoked them
+make_credentials shop
 for group in 0 1; do # each refuses the names of the other. Twelve of them need several pages
     printf "$(hex 'shop/{g}\0')%0400x\n" {1..12} | hide $group 2> /dev/null || true
 done
