@@ -6,7 +6,7 @@ sim_sources = adversary_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c
   'sim_net.c', 'sim_disk.c', 'sim_damage.c', 'sim_files.c', 'sim_losses.c', 'sim_rollback.c', 'sim_restore.c', 'sim_file.c', 'sim_memory.c', 'sim_client.c', 'sim_check.c', 'sim_reader.c',
   'sim_mischief.c', 'sim_task.c', 'sim_kept.c', 'sim_belief.c', 'sim_keys.c', 'sim_abandoned.c', 'sim_told.c', 'sim_heap.c', 'sim_commits.c', 'sim_watch.c', 'sim_logs.c', 'sim_faults.c', 'sim_ledger.c', 'sim_liveness.c', 'sim_members.c', 'sim_first_group.c', 'sim_operator.c', 'sim_orders.c', 'recorder.c',
   'sim_seal.c', 'sim_handshake.c', 'sim_handshaker.c', 'sim_dialer.c', 'sim_thief.c', 'sim_stranger.c', 'sim_kills.c', 'sim_scatter.c',
-  'sim_access.c', 'sim_access_rules.c', 'sim_guests.c',
+  'sim_deputy.c', 'sim_access.c', 'sim_access_rules.c', 'sim_guests.c',
   'sim_path.c', 'sim_coverage.c', 'sim_program.c', 'sim_worker.c', 'sim_fenced.c', 'sim_cached.c', 'sim_level.c',
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c', 'scenario_access.c',
   'scenario_revocation.c', 'scenario_operator.c', 'scenario_keys.c', 'scenario_deferral.c', 'scenario_loss.c', 'scenario_write_budget.c',

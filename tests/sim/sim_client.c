@@ -21,6 +21,11 @@ uint64_t client_clock(struct client *client) {
     return sim_clock(client->sim, &client->machine);
 }
 
+// If healing ends a suspension early, the clock still stands at its last reading.
+uint64_t client_when(const struct client *client, uint64_t clock_ns) {
+    return clock_ns <= client->machine.clock_last_ns ? 0 : sim_when(&client->machine, clock_ns);
+}
+
 struct key_task *client_key_task(const struct client *client, size_t number) {
     return (void *)(client->key_tasks + number * engine_task_bytes());
 }
@@ -31,6 +36,10 @@ struct key_task *client_key_task(const struct client *client, size_t number) {
 bool client_in_doubt(const struct client *client) {
     return client->sim->now_ns < client->doubt_ns ||
            client->sim->now_ns < client->sim->faults.doubt_ns;
+}
+
+bool client_is_covered(const struct client *client) {
+    return client->is_busy && client->sim->now_ns < client->suspended_ns;
 }
 
 // ---------------------------------------------------------------- leases
@@ -178,6 +187,7 @@ void client_end_incarnation(struct client *client, uint64_t down_ns) {
     if (client->program != NULL) program_end(client->program);
     for (uint32_t i = 0; i < client->task_count; i++) client->tasks[i].stage = STAGE_NO_LEASE;
     belief_note(client);
+    deputy_end(client);
     free(client->engine); // without closing: its leases expire
     client->engine = NULL;
     client->next_ns = client->sim->now_ns + sim_draw(client->sim, down_ns);
@@ -267,11 +277,8 @@ static void step_client(struct client *client) {
 // the lease that nobody renews.
 static uint64_t client_wakes(const struct client *client) {
     if (client->engine == NULL) return client->next_ns;
-    if (client->new_credentials) return client->suspended_ns;
-    // If healing ends a suspension early, the clock still stands at its last reading.
-    uint64_t due_ns = engine_next_timeout(client->engine);
-    uint64_t wake_ns =
-        due_ns <= client->machine.clock_last_ns ? 0 : sim_when(&client->machine, due_ns);
+    if (client->new_credentials || client_is_covered(client)) return client->suspended_ns;
+    uint64_t wake_ns = client_when(client, engine_next_timeout(client->engine));
     uint64_t arrives_ns = sim_net_next(client->port), ghost_ns = mischief_wakes(client);
     if (arrives_ns < wake_ns) wake_ns = arrives_ns;
     if (ghost_ns < wake_ns) wake_ns = ghost_ns;
@@ -290,10 +297,17 @@ static uint64_t client_wakes(const struct client *client) {
     return wake_ns > client->suspended_ns ? wake_ns : client->suspended_ns;
 }
 
+static bool has_running_threads(const struct client *client) {
+    return client->engine != NULL &&
+           (client->is_busy || client->sim->now_ns >= client->suspended_ns);
+}
+
 uint64_t sim_workload_step(struct sim_workload *workload, uint32_t number) {
     struct client *client = &workload->clients[number];
+    if (has_running_threads(client)) deputy_step(client);
     step_client(client);
-    return client_wakes(client);
+    if (!has_running_threads(client)) return client_wakes(client);
+    return min_u64(client_wakes(client), deputy_wakes(client));
 }
 
 uint32_t sim_workload_idle(struct sim_workload *workload, uint32_t number) {
@@ -329,8 +343,9 @@ bool sim_workload_suspend(struct sim_workload *workload, uint64_t until_ns, bool
     struct client *client = some_client(workload);
     uint64_t now_ns = workload->sim->now_ns;
     if (client == NULL || client->suspended_ns > now_ns) return false;
-    sim_trace(workload->sim, "client %u is suspended%s", client->number,
-              clock_too ? ", and its clock with it" : "");
+    client->is_busy = !clock_too && sim_draw(workload->sim, 2) == 0;
+    sim_trace(workload->sim, "client %u is %s%s", client->number,
+              client->is_busy ? "busy" : "suspended", clock_too ? ", and its clock with it" : "");
     client->suspended_ns = until_ns;
     sim_client_changed(workload->sim, client->number - 1);
     if (!clock_too) return true;
@@ -344,13 +359,16 @@ bool sim_workload_suspend(struct sim_workload *workload, uint64_t until_ns, bool
 void sim_workload_resolve(struct sim_workload *workload, uint32_t machine) {
     for (uint32_t i = 0; i < workload->client_count; i++) {
         if (workload->clients[i].engine == NULL) continue;
+        struct engine *deputy = workload->clients[i].deputy.engine;
         sim_tell_address(workload->sim, workload->clients[i].engine, machine);
+        if (deputy != NULL) sim_tell_address(workload->sim, deputy, machine);
         sim_client_changed(workload->sim, i);
     }
 }
 
 void sim_workload_replace_credentials(struct sim_workload *workload, uint32_t client) {
     workload->clients[client].new_credentials = true;
+    workload->clients[client].deputy.new_credentials = true;
     sim_client_changed(workload->sim, client);
 }
 
@@ -437,6 +455,7 @@ struct sim_workload *sim_workload_create(struct sim *sim) {
 
 void sim_workload_destroy(struct sim_workload *workload) {
     for (uint32_t i = 0; i < workload->client_count; i++) {
+        free(workload->clients[i].deputy.engine);
         free(workload->clients[i].engine);
         free(workload->clients[i].program);
         free(workload->clients[i].key_tasks);

@@ -114,6 +114,13 @@ struct commits {
     uint8_t fates[CLIENT_COMMITS]; // bits of enum fate
 };
 
+struct deputy {
+    struct engine *engine; // NULL until the client was too busy to renew
+    struct port *port;
+    uint64_t cover_ns; // of its next round, by the client's clock
+    bool new_credentials;
+};
+
 struct client {
     struct sim *sim;
     struct sim_workload *workload;
@@ -130,6 +137,8 @@ struct client {
     uint64_t doubt_ns;          // its clock stood still: its beliefs do not count until then
     uint64_t completed_from_ns; // start of the newest operation that succeeded
     bool deaf;                  // see SIM_DEAF
+    bool is_busy;               // its suspension stops only the thread that drives the engine
+    struct deputy deputy;
     bool has_sent_flags;
     bool new_credentials; // its engine has yet to be told
     struct lease leases[CLIENT_LEASES];
@@ -175,6 +184,7 @@ struct sim_workload {
 };
 
 uint64_t client_clock(struct client *client);
+uint64_t client_when(const struct client *client, uint64_t clock_ns); // in the world's time
 struct key_task *client_key_task(const struct client *client, size_t number);
 void client_send(struct client *client, const struct engine_datagram *datagram);
 void client_end_incarnation(struct client *client, uint64_t down_ns); // at most for this time
@@ -182,6 +192,7 @@ void client_take_lease(struct lease *lease, uint64_t id);             // 0: a ne
 void client_give_up_lease(struct lease *lease);
 struct lease *client_lease(struct client *client, uint64_t id); // NULL: it does not have it
 bool client_in_doubt(const struct client *client);              // its beliefs do not count now
+bool client_is_covered(const struct client *client);            // it is busy now
 const struct target *client_target(uint32_t number);
 // The task that holds this name; NULL: none.
 struct task *client_holds(struct client *client, uint32_t target);
@@ -222,6 +233,11 @@ bool abandoned_transact(struct client *client, const struct engine_transaction *
                         key_task_fn done);
 void abandoned_check_frame(const struct client *client, const void *frame); // that it sends
 
+// sim_deputy.c
+void deputy_step(struct client *client);
+uint64_t deputy_wakes(const struct client *client);
+void deputy_end(struct client *client);
+
 // sim_told.c
 void told_begin(struct key_call *call, const struct engine_transaction *transaction);
 void told_end(const struct key_call *call, const struct conclave_result *result);
@@ -250,6 +266,7 @@ void program_begin(struct client *client, struct engine_options *options); // of
 void program_end(struct program *program);
 void program_resume(struct program *program); // before the engine runs
 void program_act(struct program *program);    // after that. It may end the client's incarnation
+void program_note(struct program *program);   // whenever its beliefs may have changed
 uint64_t program_wakes(const struct program *program);
 bool program_uses(const struct program *program, uint32_t target);
 bool program_keeps(const struct program *program);

@@ -8,8 +8,9 @@
 #include "sim_net.h"
 #include "wire.h"
 
-#define NET_PLACES_MAX   32u
+#define NET_PLACES_MAX   (32u + SIM_CLIENTS_MAX)
 #define NET_NARROW_BYTES 1100u
+#define SECOND_PORT      500u // is added to the first
 #define NET_QUEUE_MAX    8192u
 #define NET_OLD          256u // datagrams that are kept to be delivered again
 
@@ -51,6 +52,7 @@ struct place {
     struct datagram **heap;
     struct sim_dialer *dialer;                 // of a client in a sealed run
     const struct sim_credentials *credentials; // NULL: an administrator's
+    struct place *second;                      // another socket of the same client; or NULL
     sim_net_reset_fn tell_reset;               // or NULL
     void *reset_context;
     struct sim_link link;
@@ -237,6 +239,7 @@ void sim_net_give_credentials(struct sim_net *net, uint64_t endpoint,
     place->credentials = credentials;
     free(place->dialer);
     place->dialer = NULL;
+    if (place->second != NULL) sim_net_give_credentials(net, place->second->endpoint, credentials);
 }
 
 void sim_net_tell_resets(struct sim_net *net, uint64_t endpoint, sim_net_reset_fn tell,
@@ -338,6 +341,16 @@ struct port *sim_net_port(struct sim_net *net, uint64_t endpoint, uint32_t actor
         net->places[net->place_count++] = place;
     }
     return &place->port;
+}
+
+struct port *sim_net_second_port(struct sim_net *net, uint64_t endpoint) {
+    struct place *first = place_of(net, endpoint);
+    if (first->second == NULL)
+        first->second = (struct place *)sim_net_port(net, endpoint + SECOND_PORT, first->actor);
+    first->second->credentials = first->credentials;
+    first->second->narrow = first->narrow;
+    sim_net_forget(net, first->second->endpoint);
+    return &first->second->port;
 }
 
 uint64_t sim_net_next(const struct port *port) {

@@ -12,5 +12,7 @@ struct sim_link {
 
 // All datagrams to this endpoint share this link, also after sim_net_heal().
 void sim_net_set_link(struct sim_net *net, uint64_t endpoint, struct sim_link link);
+// Opens another socket of the client at this endpoint, with the same credentials.
+struct port *sim_net_second_port(struct sim_net *net, uint64_t endpoint);
 
 #endif

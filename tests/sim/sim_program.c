@@ -239,7 +239,7 @@ static uint64_t worker_wakes(const struct worker *worker) {
     return worker->stage == STAGE_FREE && worker->lease->id == 0 ? UINT64_MAX : worker->next_ns;
 }
 
-static void note_all(struct program *program) {
+void program_note(struct program *program) {
     EACH_WORKER(worker, program) worker_note(worker);
 }
 
@@ -253,7 +253,7 @@ static void work(struct program *program) {
         if (program->phase != PHASE_WORKING || now_ns < worker_wakes(worker)) continue;
         worker_act(worker);
         if (client->workload->healed_ns == 0) disturb(program, worker);
-        note_all(program);
+        program_note(program);
     }
 }
 
@@ -271,7 +271,7 @@ void program_resume(struct program *program) {
 
 void program_act(struct program *program) {
     EACH_WORKER(worker, program) worker_check(worker);
-    note_all(program);
+    program_note(program);
     if (program->phase == PHASE_ADOPTING) adopt(program);
     if (program->phase == PHASE_WORKING) work(program);
     if (program->phase == PHASE_LEAVING || program->phase == PHASE_RETURNING) leave(program);
