@@ -89,7 +89,11 @@ if command -v c++ > /dev/null; then
     headline "C++, with pkg-config and as a subproject"
     cat > "$work/project/example.cpp" << 'END'
 #include <conclave.hpp>
-int main() { std::puts(("token " + std::to_string(Conclave::Client::open()->lock("cpp")->token())).c_str()); }
+int main() {
+    auto client = Conclave::Client::open();
+    auto lock = client->lock("cpp");
+    std::puts(("token " + std::to_string(lock->token())).c_str());
+}
 END
     # shellcheck disable=SC2046 # a list of options
     quietly c++ -std=c++17 "$work/project/example.cpp" -o "$work/cpp" $(flags)
