@@ -7,7 +7,7 @@ find_package(Threads REQUIRED)
 # The library loads OpenSSL when it first uses credentials, so the build takes only its headers.
 find_path(CONCLAVE_OPENSSL_INCLUDE_DIR openssl/core_names.h HINTS "${OPENSSL_ROOT_DIR}/include")
 if(NOT CONCLAVE_OPENSSL_INCLUDE_DIR)
-  message(FATAL_ERROR "Conclave needs the headers of OpenSSL 3: install libssl-dev, or set OPENSSL_ROOT_DIR.")
+  message(FATAL_ERROR "Conclave needs the headers of OpenSSL 3 or 4: install libssl-dev, or set OPENSSL_ROOT_DIR.")
 endif()
 
 # scripts/bindings writes these lists.

@@ -1,4 +1,4 @@
-// OpenSSL frees its state when the program exits, although other threads may still use it. If
+// OpenSSL 3 frees its state when the program exits, although other threads may still use it. If
 // Conclave is OpenSSL's first user, it disables this cleanup. Otherwise it can only ask for notice.
 #ifndef CONCLAVE_SECURITY_CLEANUP_H
 #define CONCLAVE_SECURITY_CLEANUP_H

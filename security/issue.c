@@ -60,9 +60,14 @@ static bool set_name(X509 *certificate, const struct subject *subject) {
     if (subject->model != NULL)
         return openssl.X509_set_subject_name(certificate,
                                              openssl.X509_get_subject_name(subject->model));
-    return openssl.X509_NAME_add_entry_by_txt(openssl.X509_get_subject_name(certificate), "CN",
-                                              MBSTRING_UTF8, (const uint8_t *)subject->common_name,
-                                              -1, -1, 0);
+    X509_NAME *name = openssl.X509_NAME_new();
+    bool is_set =
+        name != NULL &&
+        openssl.X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8,
+                                           (const uint8_t *)subject->common_name, -1, -1, 0) &&
+        openssl.X509_set_subject_name(certificate, name);
+    openssl.X509_NAME_free(name);
+    return is_set;
 }
 
 static bool describe(X509 *certificate, const struct subject *subject) {

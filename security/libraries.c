@@ -23,6 +23,5 @@ bool openssl_load(char error[256]) {
 }
 
 void openssl_before_cleanup(void (*stop)(void)) {
-    char error[256];
-    if (openssl_load(error)) (void)openssl.OPENSSL_atexit(stop);
+    IF_OPENSSL_CLEANS_UP(if (openssl_load((char[256]){}))(void) openssl.OPENSSL_atexit(stop));
 }

@@ -3,12 +3,21 @@
 #ifndef CONCLAVE_SECURITY_LIBRARIES_H
 #define CONCLAVE_SECURITY_LIBRARIES_H
 
-// SHA256_Init() and its relatives are the only way to hash without allocating memory.
+// SHA256_Init() and its relatives are the only way to hash without allocating memory. And
+// OpenSSL 3 has no successors for ASN1_STRING_length() and X509_check_host(), which 4.1 deprecates.
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/err.h>
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+
+// This is the only place that tells the releases apart. OpenSSL 3 frees its state when the program
+// exits (cleanup.h). OpenSSL 4 leaves it to the system, and has no OPENSSL_atexit().
+#if OPENSSL_VERSION_MAJOR < 4
+#define IF_OPENSSL_CLEANS_UP(...) __VA_ARGS__
+#else
+#define IF_OPENSSL_CLEANS_UP(...)
+#endif
 
 struct openssl {
 #define FUNCTION(name) __typeof__(name) *(name);

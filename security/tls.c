@@ -5,11 +5,10 @@
 
 // OpenSSL's verify callback. Also accepts a certificate that begins within WIRE_EARLY_S.
 int tls_verify(int valid, X509_STORE_CTX *store) {
-    time_t soon = time(NULL) + WIRE_EARLY_S;
     if (valid || openssl.X509_STORE_CTX_get_error(store) != X509_V_ERR_CERT_NOT_YET_VALID)
         return valid;
-    const X509 *certificate = openssl.X509_STORE_CTX_get_current_cert(store);
-    if (openssl.X509_cmp_time(openssl.X509_get0_notBefore(certificate), &soon) >= 0) return 0;
+    uint64_t start_s = certificate_start_s(openssl.X509_STORE_CTX_get_current_cert(store));
+    if (start_s == 0 || start_s > (uint64_t)time(NULL) + WIRE_EARLY_S) return 0;
     openssl.X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
 }

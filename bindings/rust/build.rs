@@ -92,7 +92,7 @@ fn compile_library() {
     if let Err(error) = compiled {
         panic!(
             "Cannot compile libconclave: see the compiler's message above. The library needs a \
-             current C compiler, and the headers of OpenSSL 3 (in Debian: libssl-dev). {error}"
+             current C compiler, and OpenSSL's headers (in Debian: libssl-dev). {error}"
         );
     }
     for library in libraries {

@@ -1,4 +1,5 @@
 // Loads, configures and reloads the TLS context of listeners. See serve_private.h.
+#define OPENSSL_SUPPRESS_DEPRECATED // as in security/libraries.h
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>

@@ -97,7 +97,7 @@ static bool shake_hands(struct tcp *tcp, SSL_CTX *context, const char *host, boo
     tcp->tls = SSL_new(context);
     if (tcp->tls == NULL || !SSL_set_fd(tcp->tls, tcp->fd)) abort();
     if (!X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tcp->tls), host)) {
-        if (!SSL_set1_host(tcp->tls, host)) abort();
+        if (!X509_VERIFY_PARAM_set1_host(SSL_get0_param(tcp->tls), host, 0)) abort();
         SSL_ctrl(tcp->tls, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
                  (void *)(uintptr_t)host);
     }

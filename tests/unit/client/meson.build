@@ -73,7 +73,7 @@ foreach name : names
   sources += 'test_' + name + '.c'
 endforeach
 program = executable('unit_library', sources, link_args: '-Wl,--wrap=malloc',
-  dependencies: [suite_dep, client_dep, threads])
+  dependencies: [suite_dep, client_dep, threads, openssl.partial_dependency(compile_args: true, includes: true)])
 foreach name : names
   test('client_' + name, program, args: ['client_' + name, conclave_cli], timeout: 120,
     suite: name in ['threads', 'program', 'kept', 'grants', 'keys', 'agent'] ? ['unit', 'threads'] : 'unit')

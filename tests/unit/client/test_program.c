@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <openssl/opensslv.h>
 
 #include "conclave/admin.h"
 #include "live.h"
@@ -379,17 +380,20 @@ static char directory[] = "/tmp/conclave-test-XXXXXX";
 static bool program_uses_openssl;
 
 static bool openssl_works(void) {
-    void *library = dlopen("libcrypto.so.3", RTLD_NOW);
+    char file[32];
+    (void)snprintf(file, sizeof file, "libcrypto.so.%d", OPENSSL_SHLIB_VERSION);
+    void *library = dlopen(file, RTLD_NOW);
     int (*init)(uint64_t, const void *) = library ? dlsym(library, "OPENSSL_init_crypto") : NULL;
     return init && init(2, NULL); // OPENSSL_INIT_LOAD_CRYPTO_STRINGS
 }
 
 // The cluster is open, so it ignores the handshake.
 static void use_handle_at_exit(void) {
-    CHECK(openssl_works() == !program_uses_openssl);
+    bool is_gone = program_uses_openssl && OPENSSL_VERSION_MAJOR < 4;
+    CHECK(openssl_works() == !is_gone);
     CHECK(live_put(handles[0], "k", "") == CONCLAVE_TIMEOUT);
     const char *problem = conclave_problem(handles[0]);
-    CHECK((problem && strstr(problem, "handshake")) == !program_uses_openssl);
+    CHECK((problem && strstr(problem, "handshake")) == !is_gone);
     conclave_close(handles[0]);
 }
 
