@@ -113,6 +113,16 @@ static const char *id_of_name(const char *text, const char *value) {
     return is_variable && hyphen != NULL && hyphen != value ? hyphen + 1 : value;
 }
 
+// That was the default of release 0.8.0.
+static bool refuse_guessed_budget(const struct config_key *key, const char *value,
+                                  char why[CONFIG_WHY_BYTES]) {
+    if (key != config_find("wal", "write_budget") || strcasecmp(value, "auto") != 0) return false;
+    snprintf(why, CONFIG_WHY_BYTES,
+             "a node no longer guesses its budget, so remove this line. If the disk has an IOPS "
+             "limit, write a number a little below it instead: conclave qualify suggests one");
+    return true;
+}
+
 static bool store_value(void *config, const struct config_key *key, const char *text,
                         char why[CONFIG_WHY_BYTES]) {
     static_assert(ROUTES_TEXT_BYTES <= CONFIG_WHY_BYTES, "both write to `why`");
@@ -120,7 +130,7 @@ static bool store_value(void *config, const struct config_key *key, const char *
     bool is_path = key == config_find("node", "data_dir");
     return ((is_path && has_data_there(text, value)) ||
             config_read_value(key, text, is_path, value, why, CONFIG_WHY_BYTES)) &&
-           !routes_refuse_value(key, value, why) &&
+           !routes_refuse_value(key, value, why) && !refuse_guessed_budget(key, value, why) &&
            config_set(config, key,
                       key == config_find("node", "id") ? id_of_name(text, value) : value, why,
                       CONFIG_WHY_BYTES);

@@ -165,8 +165,8 @@ static const struct config_key keys[] = {
      .min = 0, .max = SCRUB_MAX},
     {"wal", "submit", CONFIG_KIND_CHOICE, false, FIELD(submit), .fallback = "direct",
      .choices = {"direct", "worker"}, .replaceable = true},
-    {"wal", "write_budget", CONFIG_KIND_NUMBER, false, FIELD(node.write_budget), .fallback = "auto",
-     .min = WRITE_BUDGET_MIN, .max = 1000000, .choices = {"auto", "off"}},
+    {"wal", "write_budget", CONFIG_KIND_NUMBER, false, FIELD(node.write_budget), .fallback = "off",
+     .min = WRITE_BUDGET_MIN, .max = 1000000, .choices = {"off"}},
 
     {"snapshot", "at", CONFIG_KIND_PERCENT, false, FIELD(node.snapshot_percent), .fallback = "50",
      .min = 1, .max = SNAPSHOT_MAX},

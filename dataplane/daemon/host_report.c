@@ -362,24 +362,16 @@ static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES
                     host->config.data_dir, amount);
 }
 
-// A budget that the node has found rises and falls a little all the time, which is no news.
 static enum log_level report_write_budget(struct host *host, char text[HOST_REPORT_BYTES]) {
-    uint64_t now = node_write_budget(host->node), *before = &host->reported.write_budget;
-    uint64_t given = host->config.node.write_budget;
-    if (now == 0 || (now < 2 * *before && 2 * now > *before)) return LEVEL_NONE;
-    *before = now;
-    if (given != WRITE_BUDGET_AUTO) {
-        if (now * wire_group_count(host->config.node.group) <= given) return LEVEL_NONE;
-        return host_say(
-            host, text, LEVEL_WARNING,
-            "its share of [wal] write_budget is too low for elections, so it makes up to "
-            "%" PRIu64 " writes a second. Raise that budget or [raft] election",
-            now);
-    }
-    return host_say(host, text, LEVEL_INFO,
-                    "the disk of %s seems to limit its operations, so this node makes at most "
-                    "%" PRIu64 " writes a second for now. See docs/operating/disks.md",
-                    host->config.data_dir, now);
+    uint64_t rate = node_write_budget(host->node);
+    if (rate == host->reported.write_budget) return LEVEL_NONE;
+    host->reported.write_budget = rate;
+    if (rate * wire_group_count(host->config.node.group) <= host->config.node.write_budget)
+        return LEVEL_NONE;
+    return host_say(host, text, LEVEL_WARNING,
+                    "its share of [wal] write_budget is too low for elections, so it makes up to "
+                    "%" PRIu64 " writes a second. Raise that budget or [raft] election",
+                    rate);
 }
 
 // ---------------------------------------------------------------- members that do not answer

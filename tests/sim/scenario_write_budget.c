@@ -32,7 +32,7 @@ static struct caller *limited_cluster(struct scenario *s, uint32_t setting) {
     return c;
 }
 
-// The two other scenarios would prove nothing without this one.
+// The other scenarios would prove nothing without this one.
 void play_limited_disk_stalls(struct scenario *s) {
     struct caller *c = limited_cluster(s, WRITE_BUDGET_OFF);
     (void)slow_permille(s, c, 600);
@@ -40,21 +40,18 @@ void play_limited_disk_stalls(struct scenario *s) {
     MUST(s, slow > 200, "only %lu of 1,000 requests are slow", (unsigned long)slow);
 }
 
-static void has_no_tail(struct scenario *s, struct caller *c) {
-    uint64_t slow = slow_permille(s, c, 1000);
+void play_write_budget_given(struct scenario *s) {
+    uint64_t slow = slow_permille(s, limited_cluster(s, 800), 1000);
     MUST(s, slow < 10, "%lu of 1,000 requests are slow", (unsigned long)slow);
 }
 
-void play_write_budget_given(struct scenario *s) {
-    has_no_tail(s, limited_cluster(s, 800));
-}
-
-void play_write_budget_found(struct scenario *s) {
-    struct caller *c = limited_cluster(s, WRITE_BUDGET_AUTO);
+// Stalls at even intervals may come from a periodic job, so they must leave nothing behind.
+void play_stalls_leave_no_budget(struct scenario *s) {
+    struct caller *c = limited_cluster(s, WRITE_BUDGET_OFF);
     (void)slow_permille(s, c, 600);
-    for (uint16_t id = 1; id <= 3; id++) {
-        uint64_t rate = scenario_counter(s, id, "wal.write_budget");
-        MUST(s, rate > 800 && rate < 900, "node %u has a budget of %lu", id, (unsigned long)rate);
-    }
-    has_no_tail(s, c);
+    for (uint16_t id = 1; id <= 3; id++) sim_disk_limit(scenario_machine(s, id)->disk, 0, SLICE_NS);
+    (void)slow_permille(s, c, 500);
+    for (uint16_t id = 1; id <= 3; id++)
+        MUST(s, scenario_counter(s, id, "wal.budget_used_up") == 0, "node %u has held writes back",
+             id);
 }

@@ -179,12 +179,13 @@ void play_damage_and_a_short_log(struct scenario *s);
 // scenario_write_budget.c
 void play_limited_disk_stalls(struct scenario *s);
 void play_write_budget_given(struct scenario *s);
-void play_write_budget_found(struct scenario *s);
+void play_stalls_leave_no_budget(struct scenario *s);
 #define SCENARIOS_WRITE_BUDGET \
     {"limited-disk-stalls", "without a budget, a limited disk delays many requests", \
      play_limited_disk_stalls}, \
     {"write-budget-given", "a configured budget avoids that", play_write_budget_given}, \
-    {"write-budget-found", "so does one that the nodes find", play_write_budget_found}
+    {"stalls-leave-no-budget", "nodes that had stalls hold no write back", \
+     play_stalls_leave_no_budget}
 
 // scenario_set_back.c
 void play_leader_set_back(struct scenario *s);

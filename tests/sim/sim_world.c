@@ -107,15 +107,15 @@ static void make_unequal(const struct sim_machine *machine, struct node_options 
     options->heartbeat_ns = (10 + machine->id % 3 * 10) * SIM_MS;
 }
 
-// Some runs have a budget of writes, and some a disk whose limit the nodes can find.
+// Some runs have a budget of writes, and some a disk with a limit.
 static void draw_write_budget(struct sim *sim, struct sim_machine *machine,
                               struct node_options *options) {
-    static const uint32_t settings[11] = {[5] = 300, [6] = 1500, [7] = WRITE_BUDGET_OFF};
+    static const uint32_t settings[11] = {[5] = 300, [6] = 1500};
     uint64_t choice = sim->options.script == NULL ? sim->options.seed % 11 : 0;
     uint32_t setting =
         sim->options.write_budget != 0 ? sim->options.write_budget : settings[choice];
     options->write_budget = setting;
-    sim_disk_expect_budget(machine->disk, setting >= WRITE_BUDGET_MIN ? setting : 0);
+    sim_disk_expect_budget(machine->disk, setting);
     if (choice == 8) sim_disk_limit(machine->disk, 8, 20 * SIM_MS);
 }
 

@@ -58,8 +58,8 @@ static void check_iops_limit(struct qualify_report *report, uint16_t node,
     char advice[256];
     if (results->write_budget == 0) return;
     (void)snprintf(advice, sizeof advice,
-                   "The node finds this limit by itself, after a few stalls. To avoid those too, "
-                   "set [wal] write_budget = %" PRIu64 ", or less if other programs use the disk.",
+                   "To avoid these stalls, set [wal] write_budget = %" PRIu64
+                   ", or less if other programs use the disk.",
                    results->write_budget);
     report_find(report, GRADE_NOTE, "disk.limited", node, advice,
                 "On node %u, writes in %s stall at even intervals, so the disk or a cgroup seems "

@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 
 #include "disk.h"
+#include "iops_limit.h"
 #include "run.h"
 
 #define BLOCK_BYTES 4096u
@@ -18,7 +19,7 @@ struct disk_writer {
     uint64_t duration_ns, until_ns; // 0: the first write has not ended
     uint64_t submitted_ns;          // 0: no write is in flight
     int32_t result;                 // of the last write
-    struct write_budget budget;     // only to find a limit: no write waits for it
+    struct iops_limit limit;
     atomic_bool has_ended;
     _Alignas(BLOCK_BYTES) uint8_t block[BLOCK_BYTES];
 };
@@ -45,14 +46,14 @@ static uint32_t poll_writer(void *context, uint64_t now_ns) {
     struct disk_completion completion;
     if (writer->has_ended) return 0;
     bool submits = writer->submitted_ns == 0;
-    write_budget_check(&writer->budget, now_ns);
     if (submits) {
-        write_budget_begin_log(&writer->budget, now_ns);
+        iops_limit_begin(&writer->limit, now_ns);
         writer->submitted_ns = node_clock_ns();
         (void)disk->ops->submit_write(disk, 0, next_offset(writer), writer->block, BLOCK_BYTES, 0);
     }
+    iops_limit_poll(&writer->limit, now_ns);
     if (disk->ops->poll(disk, &completion, 1) == 0) return submits;
-    write_budget_end_log(&writer->budget, now_ns);
+    iops_limit_end(&writer->limit, now_ns);
     writer->has_ended = !record_write_time(writer, completion.result);
     writer->submitted_ns = 0;
     return 1;
@@ -87,14 +88,15 @@ static struct spread write_as_stage(struct qualify_run *run, struct disk_writer 
     char error[256];
     writer->times.count = 0;
     writer->until_ns = 0;
-    writer->budget = write_budget_of(WRITE_BUDGET_AUTO, 1, WRITE_BUDGET_MIN);
+    writer->limit = (struct iops_limit){};
     (void)writer->disk->ops->register_buffers(writer->disk, (void *[]){writer->block},
                                               (uint32_t[]){BLOCK_BYTES}, 1);
     struct topology *topology = run_start_stages(run, &stage, &cpu, 1, false, error);
     if (topology == NULL) run_fail(run, error);
     while (topology != NULL && !writer->has_ended && run_pause(run, UINT64_MAX)) continue;
     run_stop_stages(&topology);
-    run->results.write_budget = writer->budget.rate;
+    uint64_t budget = iops_limit_budget(&writer->limit);
+    run->results.write_budget = budget != 0 ? max_u64(budget, WRITE_BUDGET_MIN) : 0;
     return samples_spread(&writer->times);
 }
 

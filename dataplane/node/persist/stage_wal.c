@@ -61,14 +61,14 @@ static inline uint64_t queue_due_ns(const struct stage_wal *stage, enum io_queue
 static void pay(struct stage_wal *stage, uint64_t now_ns, const struct store_request *request) {
     struct write_budget *budget = &stage->budget;
     if (request->type == STORE_APPEND) {
-        write_budget_begin_log(budget, now_ns);
+        write_budget_pay(budget, now_ns, 1);
         if (write_budget_log_ns(budget) > now_ns)
             COUNTER_ADD(stage->counters[WAL_COUNT_BUDGET_USED_UP], 1);
     } else if (request->type == STORE_HARD_STATE) {
-        write_budget_begin_other(budget, now_ns, 2); // it has two copies
+        write_budget_pay(budget, now_ns, 2); // it has two copies
     } else if (request->type == STORE_SNAPSHOT_WRITE) {
         // A part ends with its table and its header.
-        write_budget_begin_snapshot(budget, now_ns, request->snapshot.final ? 3 : 1);
+        write_budget_pay_snapshot(budget, now_ns, request->snapshot.final ? 3 : 1);
     }
 }
 
@@ -122,7 +122,6 @@ static void measure_write(struct stage_wal *stage, uint64_t now_ns, const struct
     if (r->type == STORE_APPEND || r->type == STORE_HARD_STATE) stage->written_ns = now_ns;
     if (r->type == STORE_HARD_STATE) keep_max(&stage->counters[WAL_COUNT_HARD_STATE_US_MAX], us);
     if (r->type != STORE_APPEND) return;
-    write_budget_end_log(&stage->budget, now_ns);
     COUNTER_ADD(stage->counters[WAL_COUNT_APPEND_US_SUM], us);
     keep_max(&stage->counters[WAL_COUNT_APPEND_US_MAX], us);
 }
@@ -159,7 +158,7 @@ static uint64_t mark_due_ns(const struct stage_wal *stage) {
 static uint32_t mark_log_end(struct stage_wal *stage, uint64_t now_ns) {
     if (now_ns < mark_due_ns(stage) || !store_mark(stage->store)) return 0;
     stage->marked_ns = now_ns;
-    write_budget_begin_other(&stage->budget, now_ns, 1);
+    write_budget_pay(&stage->budget, now_ns, 1);
     return 1;
 }
 
@@ -170,7 +169,6 @@ void stage_wal_begin(struct stage_wal *stage, bool memory) {
 
 uint32_t stage_wal_poll(struct stage_wal *stage, uint64_t now_ns) {
     struct store_request *done[STAGE_WAL_REQUESTS];
-    if (now_ns >= write_budget_check_ns(&stage->budget)) write_budget_check(&stage->budget, now_ns);
     uint32_t work = submit_requests(stage, now_ns) + mark_log_end(stage, now_ns);
     uint32_t count = store_poll(stage->store, done, STAGE_WAL_REQUESTS);
     if (count > 0) try_all_again(stage);
@@ -188,7 +186,7 @@ uint32_t stage_wal_poll(struct stage_wal *stage, uint64_t now_ns) {
 
 uint64_t stage_wal_wake_ns(const struct stage_wal *stage) {
     if (!ring_is_empty(stage->from_consensus) || store_busy(stage->store)) return 0;
-    uint64_t wake_ns = min_u64(mark_due_ns(stage), write_budget_check_ns(&stage->budget));
+    uint64_t wake_ns = mark_due_ns(stage);
     for (uint32_t i = 0; i < IO_QUEUES; i++) wake_ns = min_u64(wake_ns, queue_due_ns(stage, i));
     return wake_ns;
 }

@@ -436,11 +436,15 @@ static void words(void **state) {
     must_refuse(CLUSTER "[node]\nid = 1\ndata_dir =\n",
                 "f:6: [node] data_dir: \"\" is empty; allowed: 1 to 479 bytes");
     accept_text(MINIMUM);
-    assert_int_equal(config.node.write_budget, WRITE_BUDGET_AUTO);
+    assert_int_equal(config.node.write_budget, WRITE_BUDGET_OFF);
+    refuse_key("wal", "write_budget = Auto",
+               "[wal] write_budget: a node no longer guesses its budget, so remove this line. If "
+               "the disk has an IOPS limit, write a number a little below it instead: conclave "
+               "qualify suggests one");
     accept_key("wal", "write_budget = Off");
     assert_int_equal(config.node.write_budget, WRITE_BUDGET_OFF);
     refuse_key("wal", "write_budget = 1",
-               "[wal] write_budget: \"1\" is out of range; allowed: auto or off, or 10 to 1000000");
+               "[wal] write_budget: \"1\" is out of range; allowed: off, or 10 to 1000000");
 }
 
 static void refuse_nodes(const char *nodes, const char *what) {

@@ -305,20 +305,29 @@ static void test_the_end_is_marked_under_load(void **state) {
     assert_int_equal(marks, 2 + 3); // seconds, and files that were begun
 }
 
+// Runs what was requested, with a full bucket.
+static void must_pay_for_its_writes(void) {
+    uint64_t before = store_landed(f.wal.store), began_ns = f.now_ns;
+    f.wal.budget = write_budget_of(1000, 1, 1);
+    run(20, true);
+    uint64_t writes = store_landed(f.wal.store) - before;
+    assert_true(writes > 0);
+    assert_int_equal((f.wal.budget.paid_until_ns - began_ns) / MS_NS, writes);
+}
+
 static void test_the_budget_pays_for_every_write(void **state) {
     (void)state;
-    uint64_t before = store_landed(f.wal.store);
     append(0, 1);
+    must_pay_for_its_writes();
     f.hard.hard_state = (struct raft_hard_state){.term = 1, .sequence = 1};
     push(&f.hard);
+    must_pay_for_its_writes();
     snapshot(0, 0, 1, false);
+    must_pay_for_its_writes();
     snapshot(1, STORE_SNAPSHOT_BYTES, 1, true);
-    run(20, true);
-    f.now_ns += 10000000;
-    run(3, true);
+    must_pay_for_its_writes();
     assert_int_equal(f.back_count, 4);
     assert_true(f.wal.marked_ns != 0);
-    assert_int_equal(f.wal.budget.writes, store_landed(f.wal.store) - before);
 }
 
 static void test_marks_and_snapshots_wait_for_the_budget(void **state) {
