@@ -12,6 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "thread_limit.h"
+
 #define DISK_FILES_MAX 40u
 #define DISK_QUEUE     64u // operations in flight
 // The file with this number is only written when it is created.
@@ -84,6 +86,10 @@ struct disk *disk_uring_open_nameless(const char *directory, char error[256]);
 // Makes workers of the kernel begin all operations (IOSQE_ASYNC). Each then takes a little longer, but
 // a file system or a device that is busy cannot block the thread that polls.
 void disk_uring_use_workers(struct disk *disk);
+// Whether an operation has failed only because the kernel could not start a worker for it. That can
+// happen without disk_uring_use_workers() too. Its result was -EAGAIN. Any thread may call this.
+bool disk_uring_lacks_threads(const struct disk *disk);
+#define DISK_LACKS_THREADS_TEXT "io_uring cannot start a worker, because " THREAD_LIMIT_TEXT
 // Whether an open file was deleted, moved or replaced, so that a start would not find it. `path` then
 // has its name. Blocks. After the start, any thread may call it.
 bool disk_uring_find_lost_file(const struct disk *disk, char *path, size_t bytes);

@@ -38,6 +38,8 @@ void disk_identity_leave(int lock_fd);
 
 // A device that only ever says "try again" must end the node with a message.
 #define DISK_JOB_RETRIES_MAX 1000u
+// The kernel has tried several times to start a worker before it gives a job back.
+#define DISK_JOB_CANCELS_MAX 8u
 
 struct disk_job {
     int fd;
@@ -47,6 +49,7 @@ struct disk_job {
     uint32_t file;    // the number of `fd`
     uint32_t written; // by earlier attempts
     uint32_t retries;
+    uint32_t cancels; // of those: because the ring had no worker
 };
 
 // Takes the result of an attempt: bytes or -errno. True: the job needs another attempt.
@@ -72,6 +75,7 @@ bool disk_ring_submit(struct disk_ring *ring, struct disk_job job);
 uint32_t disk_ring_poll(struct disk_ring *ring, struct disk_completion *completions, uint32_t max);
 int disk_ring_wait_fd(struct disk_ring *ring);
 bool disk_ring_is_busy(const struct disk_ring *ring); // some operation has not been returned yet
+bool disk_ring_lacks_threads(const struct disk_ring *ring); // any thread may ask
 
 // ---------------------------------------------------------------- disk_tag.c
 // Tags: one block that is allocated far behind the end of a file. The block has no content, so no

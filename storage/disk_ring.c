@@ -11,6 +11,7 @@
 
 #include <assert.h>
 #include <sched.h>
+#include <stdatomic.h>
 #include <sys/eventfd.h>
 
 #include <liburing.h>
@@ -37,6 +38,7 @@ struct disk_ring {
     struct iovec buffers[BUFFERS_MAX];
     struct disk_job jobs[DISK_QUEUE];
     cpu_set_t worker_cpus;
+    atomic_bool lacks_threads;
 };
 
 // ---------------------------------------------------------------- opening
@@ -274,6 +276,16 @@ static void stop_signals(struct disk_ring *r) {
     (void)eventfd_read(r->event_fd, &ignored);
 }
 
+// Nothing here cancels a job. The kernel does so if it cannot start a worker, before the job has
+// touched the disk. So the job was only put off.
+static bool job_continues(struct disk_ring *r, struct disk_job *job, int32_t *result) {
+    if (*result != -ECANCELED) return disk_job_continues(job, *result);
+    *result = -EAGAIN;
+    if (job->cancels++ < DISK_JOB_CANCELS_MAX && disk_job_continues(job, *result)) return true;
+    atomic_store(&r->lacks_threads, true);
+    return false;
+}
+
 uint32_t disk_ring_poll(struct disk_ring *r, struct disk_completion *completions, uint32_t max) {
     if (r->busy == 0) return 0;
     if (r->signals) stop_signals(r);
@@ -289,10 +301,11 @@ uint32_t disk_ring_poll(struct disk_ring *r, struct disk_completion *completions
     for (uint32_t i = 0; i < seen; i++) {
         uint32_t slot = (uint32_t)cqes[i]->user_data;
         assert(slot < DISK_QUEUE && r->busy >> slot & 1 && "a job finishes once");
-        if (disk_job_continues(&r->jobs[slot], cqes[i]->res))
+        int32_t result = cqes[i]->res;
+        if (job_continues(r, &r->jobs[slot], &result))
             queue_job(r, slot);
         else
-            completions[count++] = finish_job(r, slot, cqes[i]->res);
+            completions[count++] = finish_job(r, slot, result);
     }
     io_uring_cq_advance(&r->ring, seen);
     return count;
@@ -311,4 +324,8 @@ int disk_ring_wait_fd(struct disk_ring *r) {
 
 bool disk_ring_is_busy(const struct disk_ring *r) {
     return r->busy != 0;
+}
+
+bool disk_ring_lacks_threads(const struct disk_ring *r) {
+    return atomic_load(&r->lacks_threads);
 }

@@ -275,6 +275,11 @@ void disk_uring_use_workers(struct disk *disk) {
     if (d->ring != NULL) disk_ring_use_workers(d->ring);
 }
 
+bool disk_uring_lacks_threads(const struct disk *disk) {
+    const struct disk_uring *d = (const struct disk_uring *)disk;
+    return d->ring != NULL && disk_ring_lacks_threads(d->ring);
+}
+
 bool disk_uring_is_busy(const struct disk *disk) {
     const struct disk_uring *d = (const struct disk_uring *)disk;
     return d->ring != NULL ? disk_ring_is_busy(d->ring) : disk_threads_are_busy(d->threads);
@@ -413,7 +418,7 @@ static bool choose_ring_or_threads(struct disk_uring *d, char error[256]) {
     int refusal = errno;
     d->threads = disk_threads_open();
     if (d->threads == NULL)
-        snprintf(error, 256, "cannot start threads for the disk: %s", strerror(errno));
+        snprintf(error, 256, "cannot start threads for the disk: %s", thread_error_text(errno));
     else if (!warned)
         log_line(LEVEL_WARNING,
                  "the kernel refuses io_uring (%s), so threads write to the disk instead. "

@@ -152,7 +152,8 @@ static int watch_groups(struct groups *groups, struct topology *topology,
             if (host_place_moved_tables(groups->hosts[i]))
                 lock_memory(host_config(groups->hosts[i]));
             log_news(groups->hosts[i]);
-            if (!stops && log_failure(groups->hosts[i])) return EXIT_FAILED;
+            if (!stops && log_failure(groups->hosts[i]))
+                return host_lacks_threads(groups->hosts[i]) ? EXIT_START : EXIT_FAILED;
         }
         if (stops) {
             log_line(LEVEL_INFO, "stopping (%s)", number == SIGTERM ? "SIGTERM" : "SIGINT");
@@ -286,7 +287,7 @@ static int run_topology(struct groups *groups, struct risks *risks, const struct
     int code = watch_groups(groups, topology, addresses, capture, risks, signals);
     sd_notify(0, "STOPPING=1");
     status_port_close(status);
-    if (code != EXIT_FAILED) groups_transfer_leadership(groups);
+    if (code == EXIT_OK || code == EXIT_CARD) groups_transfer_leadership(groups);
     topology_stop(topology);
     capture_destroy(capture);
     if (code == EXIT_OK) log_line(LEVEL_INFO, "stopped");

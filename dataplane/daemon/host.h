@@ -59,8 +59,10 @@ void host_tend(struct host *host, const struct host *first);
 bool host_place_moved_tables(struct host *host);
 
 const struct config *host_config(const struct host *host);
-const char *host_name(const struct host *host);     // "node 1", or "node 1, group 2"
-const char *host_failure(const struct host *host);  // NULL unless the node has failed
+const char *host_name(const struct host *host);    // "node 1", or "node 1, group 2"
+const char *host_failure(const struct host *host); // NULL unless the node has failed
+// Whether the cause is a limit of threads. The disk is sound then, so a restart is safe.
+bool host_lacks_threads(const struct host *host);
 bool host_card_has_failed(const struct host *host); // after host_report_next() has said why
 
 // While the topology runs, the status is at most HOST_STATUS_NS old.

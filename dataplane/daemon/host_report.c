@@ -362,6 +362,10 @@ static enum log_level report_disk(struct host *host, char text[HOST_REPORT_BYTES
                     host->config.data_dir, amount);
 }
 
+bool host_lacks_threads(const struct host *host) {
+    return host->disk != NULL && disk_uring_lacks_threads(host->disk);
+}
+
 static enum log_level report_write_budget(struct host *host, char text[HOST_REPORT_BYTES]) {
     uint64_t rate = node_write_budget(host->node);
     if (rate == host->reported.write_budget) return LEVEL_NONE;

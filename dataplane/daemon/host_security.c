@@ -14,6 +14,7 @@
 #include "clocks.h"
 #include "key_text.h"
 #include "logging.h"
+#include "thread_limit.h"
 
 #define DAY_S           86400u
 #define WARN_DAYS       30u // before the node's certificate ends
@@ -409,7 +410,8 @@ bool host_security_start(struct host_security *security, struct node *node, char
     begin_handshaker(security);
     int failed = pthread_create(&security->thread, NULL, run_handshaker, security);
     if (failed)
-        snprintf(error, 256, "cannot create the thread for handshakes: %s", strerror(failed));
+        snprintf(error, 256, "cannot create the thread for handshakes: %s",
+                 thread_error_text(failed));
     if (!failed) pthread_setname_np(security->thread, "handshakes");
     return security->started = !failed;
 }

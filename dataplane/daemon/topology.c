@@ -14,6 +14,7 @@
 
 #include "clocks.h"
 #include "counters.h"
+#include "thread_limit.h"
 #include "yielding.h"
 
 struct lcore {
@@ -314,13 +315,13 @@ static bool start_thread(struct lcore *lcore, uint32_t number, char error[256]) 
     int result = create_thread(lcore);
     if (result != 0) {
         atomic_fetch_sub(&lcore->topology->running, 1);
-        if (lcore->cpu >= 0)
+        if (lcore->cpu >= 0 && result != EAGAIN)
             snprintf(error, 256,
                      "cannot start a thread on CPU %d: %s; [topology] must name CPUs that are "
                      "online and that this process may use (see `nproc --all`, `taskset -p $$`)",
                      lcore->cpu, strerror(result));
         else
-            snprintf(error, 256, "cannot start a thread: %s; see `ulimit -u`", strerror(result));
+            snprintf(error, 256, "cannot start a thread: %s", thread_error_text(result));
         return false;
     }
     lcore->started = true;

@@ -15,6 +15,7 @@
 #include "base.h"
 #include "clocks.h"
 #include "names.h"
+#include "thread_limit.h"
 
 // Connections that were shut down keep their slot until the library notices it.
 #define CONNECTION_SLOTS (2 * HTTP_CONNECTIONS_MAX)
@@ -242,7 +243,7 @@ struct http_server *http_open(uint64_t endpoint, http_handler handler, void *con
     }
     char text[ENDPOINT_TEXT_BYTES];
     (void)snprintf(error, 256, "cannot listen on TCP %s: %s", endpoint_text(endpoint, text),
-                   strerror(failure));
+                   thread_error_text(failure));
     errno = failure;
     return NULL;
 }

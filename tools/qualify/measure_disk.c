@@ -144,7 +144,7 @@ static void write_both_ways(struct qualify_run *run, struct disk_writer *writer,
     if (writer->result == BLOCK_BYTES) return;
     (void)snprintf(error, sizeof error, "cannot write in %.150s: %s", run->directory,
                    writer->result < 0 ? strerror(-writer->result) : "the write was cut short");
-    run_fail(run, error);
+    run_fail(run, disk_uring_lacks_threads(writer->disk) ? DISK_LACKS_THREADS_TEXT : error);
 }
 
 void measure_disk(struct qualify_run *run) {

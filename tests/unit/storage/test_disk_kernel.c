@@ -172,6 +172,7 @@ static void check_retries(void) {
     kernel.result = -EIO;
     kernel.faults = 1;
     assert_int_equal(write_block().result, -EIO);
+    assert_false(disk_uring_lacks_threads(disk));
 }
 
 static void the_ring_retries_only_what_was_put_off(void **state) {
@@ -188,6 +189,20 @@ static void retries_have_an_end(void **state) {
     for (uint32_t i = 0; i < DISK_JOB_RETRIES_MAX; i++)
         assert_true(disk_job_continues(&job, -EAGAIN));
     assert_false(disk_job_continues(&job, -EAGAIN));
+}
+
+// Above the disk, -ECANCELED would mean that the node itself has dropped the write.
+static void a_lack_of_workers_is_no_failed_disk(void **state) {
+    need_ring();
+    kernel.result = -ECANCELED;
+    kernel.faults = DISK_JOB_CANCELS_MAX;
+    struct disk_completion done = write_block();
+    assert_int_equal(done.result, BYTES);
+    assert_int_equal(done.retries, DISK_JOB_CANCELS_MAX);
+    assert_false(disk_uring_lacks_threads(disk));
+    kernel.faults = DISK_JOB_CANCELS_MAX + 1;
+    assert_int_equal(write_block().result, -EAGAIN);
+    assert_true(disk_uring_lacks_threads(disk));
 }
 
 static void writes_are_durable_without_pwritev2(void **state) {
@@ -307,6 +322,7 @@ int main(void) {
         TEST(the_ring_retries_only_what_was_put_off),
         TEST(threads_retry_only_what_was_put_off),
         TEST(retries_have_an_end),
+        TEST(a_lack_of_workers_is_no_failed_disk),
         TEST(writes_are_durable_without_pwritev2),
         TEST(a_ring_that_cannot_start_fails_its_writes),
         TEST(a_ring_that_cannot_be_restricted_is_not_used),
