@@ -30,8 +30,10 @@ const char *input_line(struct input *input, size_t *length) {
         char *line = input->bytes + input->begin,
              *newline = memchr(line + searched, '\n', have - searched);
         searched = have;
-        if (!newline && !input->ended) continue;
         *length = newline ? (size_t)(newline - line) : have;
+        input->has_long_line = *length > INPUT_LINE_MIB << 20;
+        if (input->has_long_line) return NULL;
+        if (!newline && !input->ended) continue;
         line[*length] = 0;
         input->begin += *length + (newline != NULL);
         return line;

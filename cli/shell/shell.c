@@ -294,6 +294,16 @@ static void catch_up(void) {
     (void)fflush(stdout);
 }
 
+// Its end may never come, so the script ends here even with --fail-at-end.
+static void refuse_long_line(struct shell *shell) {
+    output_manner.line++;
+    output_error("usage",
+                 "The line is longer than %u MiB, so the script ends here. Check that the input is "
+                 "a script, with one subcommand on each line.",
+                 INPUT_LINE_MIB);
+    finish_line(shell, EXIT_USAGE);
+}
+
 static void run_lines(struct shell *shell, struct input *input) {
     size_t length;
     for (const char *line; !shell->done && !interrupted && (line = input_line(input, &length));) {
@@ -308,6 +318,7 @@ static void run_lines(struct shell *shell, struct input *input) {
         finish_line(shell, EXIT_USAGE);
         break;
     }
+    if (input->has_long_line) refuse_long_line(shell);
     catch_up();
     reap_jobs(shell);
     output_manner.line = 0;
@@ -333,7 +344,7 @@ static void run_input(struct shell *shell) {
     output_catch_up = catch_up;
     run_lines(shell, &input);
     output_catch_up = NULL;
-    if (!interrupted) tell_failures(shell);
+    if (!interrupted && (shell->runs_on || !input.has_long_line)) tell_failures(shell);
     shell->status = shell->pipeline.failures.first_status;
     if (interrupted) {
         shell->status = EXIT_SIGNAL_BASE + interrupted;

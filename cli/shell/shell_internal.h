@@ -14,17 +14,20 @@
 // ---------------------------------------------------------------- input.c
 // Reads lines from a file or a pipe, and calls `idle` before waiting for more input.
 
+#define INPUT_LINE_MIB 64u // the longest line. `conclave txn` reads as much
+
 struct input { // start with `fd`, `idle` and zeros
     int fd;
     void (*idle)(void);
     char *bytes;
     size_t room, begin, end; // the size of `bytes`, and the range that is still to be returned
     bool ended;
-    int error; // errno of the read that has ended the input, or 0
+    bool has_long_line; // that has ended the input
+    int error;          // errno of the read that has ended the input, or 0
 };
 
 // The next line, without its newline and followed by a zero; valid until the next call. NULL: the end of
-// the input, an error or a signal.
+// the input, an error, a signal, or a line that is too long.
 const char *input_line(struct input *input, size_t *length);
 void input_end(struct input *input);
 
