@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import gc
 import inspect
+import textwrap
 import unittest
 import warnings
 
@@ -114,3 +115,55 @@ class Idioms(unittest.IsolatedAsyncioTestCase):
                 await conclave.aio.AsyncHold.release(lock)
             self.assertTrue(theirs.held)
             await conclave.aio.AsyncHold.release(lock)
+
+
+class Subinterpreters(unittest.TestCase):
+    PROGRAM = """
+        import os, time, conclave
+        from concurrent import interpreters
+        def run_closed(source):
+            before = [len(os.listdir(f"/proc/self/{kind}")) for kind in ("task", "fd")]
+            one = interpreters.create()
+            one.exec(source)
+            one.close()
+            deadline = time.monotonic() + 20  # the kernel lists a thread for a moment after its end
+            while before != [len(os.listdir(f"/proc/self/{kind}")) for kind in ("task", "fd")]:
+                assert time.monotonic() < deadline, "threads or descriptors are left"
+                time.sleep(0.01)
+        """
+
+    def run_closed(self, source, afterwards=""):
+        return run_program(self.PROGRAM, f"run_closed({textwrap.dedent(source)!r})", afterwards)
+
+    def test_a_closed_one_keeps_no_lock_and_no_thread(self):
+        source = """
+            import atexit, os
+            atexit.register(lambda: client.put("{sub}/last", "word"))
+            import conclave
+            held = conclave.lock("{sub}", ttl=1)
+            held.acquire()
+            client = conclave.Client()
+            events = client.watch("{sub}/")
+            class Late:
+                def __del__(self, client=client, error=conclave.Error, write=os.write):
+                    try:
+                        client.get("a")
+                    except error as raised:
+                        write(1, raised.status.encode())
+            late = Late()
+            """
+        afterwards = """
+            with conclave.lock("{sub}", wait=20):
+                print("", conclave.Client().get("{sub}/last").value.decode())
+            """
+        self.assertEqual(self.run_closed(source, afterwards), "closed word\n")
+
+    def test_one_that_is_closed_while_it_connects_keeps_no_thread(self):
+        self.run_closed(
+            """
+            import contextlib, socket, conclave
+            with socket.socket(type=socket.SOCK_DGRAM) as silent, contextlib.suppress(conclave.Error):
+                silent.bind(("127.0.0.1", 0))
+                conclave.Client([silent.getsockname()], timeout=3).lock("a", wait=0.01).acquire()
+            """
+        )

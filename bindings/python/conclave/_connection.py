@@ -173,7 +173,9 @@ class Link:
             background=True,
             **{name: value for name, value in self._settings._asdict().items() if hasattr(_native.Options, name)},
         )
+        worker.at_stop.add(self._close_handles)
         start_thread(self._open, (options,))
+        worker.awaited_threads.add(self)
         self._opening = Pending()
         return self._opening
 
@@ -184,6 +186,7 @@ class Link:
         worker.post(functools.partial(self._opened, handles, status, sentence.value.decode(errors="replace")))
 
     def _opened(self, handles: ctypes.c_void_p, status: int, sentence: str) -> None:
+        worker.awaited_threads.discard(self)
         if self._closed:
             _native.handles_close(ctypes.byref(handles))
         elif status == 0:
@@ -198,11 +201,15 @@ class Link:
         if opening:
             opening.resolve((status, sentence))
 
+    def _close_handles(self) -> None:
+        self._closed, self.groups, self.cache = True, 0, None
+        _native.handles_close(ctypes.byref(self._handles))
+        worker.at_stop.discard(self._close_handles)
+
     def close(self) -> None:
         for keeper in list(self.keepers.values()):
             keeper.close_if_unused()
-        self._closed, self.groups, self.cache = True, 0, None
-        _native.handles_close(ctypes.byref(self._handles))
+        self._close_handles()
         worker.unregister(self.context)
         if self.watchdog:
             self.watchdog.stop()

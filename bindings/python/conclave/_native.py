@@ -21,7 +21,7 @@ OP_ADD, OP_RAISE = 15, 20
 ANY_BYTES = 0x8000  # in the mode of a request
 NO_VALUES, NO_LARGE, DEADLINE = 1, 2, 4  # flags for reading
 IF_MODIFIED, IF_VERSION, IF_RANGE, IF_LOCK, IF_LEADER, DO_PUT, DO_DELETE, DO_DELETE_RANGE = range(1, 9)
-IF_EXCLUSIVE, IF_VALUE, DO_GET, DO_ADD, IF_GRANT, DO_DELETE_PREFIX = 9, 10, 11, 12, 32, 33
+IF_EXCLUSIVE, IF_VALUE, DO_GET, DO_ADD, IF_GRANT, DO_DELETE_PREFIX, DO_DELETE_ALL = 9, 10, 11, 12, 32, 33, 34
 KEEP_VALUE, KEEP_LEASE, ELSE, LAST_CHANGE = 2, 4, 16, 32  # flags of a step
 NO_STEP = 2**32 - 1
 LONG_STEPS_MAX = 8192
@@ -333,6 +333,7 @@ def _result(context: int, r: Result) -> Answer:
 queue_of_all = c_void_p()
 if _function("queue_open", c_int, c_void_p)(ctypes.byref(queue_of_all)) != 0:
     raise MemoryError("Cannot create the completion queue.")
+queue_close = _function("queue_close", None, c_void_p)
 _DONE, _EVENT, _POST = 1, 2, 8  # kinds of completions
 _take = _function("python_take", None, c_void_p, c_uint64, c_void_p)
 # post(context, ignored): with its context bound, it can be the callback of a weak reference.

@@ -13,6 +13,7 @@ import threading
 import time
 from typing import Any, Awaitable, Callable
 
+from . import _native
 from ._errors import Error, UnknownOutcome
 from ._green import current_hub
 from ._worker import Callback, T, Task, Work, allocate_lock, start_thread, thread_id, worker
@@ -28,7 +29,7 @@ _callback_tasks: set[asyncio.Future[Any]] = set()  # a loop has only weak refere
 
 def can_wait() -> bool:
     """False in destructors that run on the worker, or after the interpreter has stopped it."""
-    return not sys.is_finalizing() and not worker.is_current()
+    return not (sys.is_finalizing() or worker.stopped or worker.is_current())
 
 
 def _thread_event() -> tuple[Callback, Callable[[float], object]]:
@@ -170,3 +171,29 @@ def _flush() -> None:
             worker.post(callback)
         worker.post(wake)
         wait(_EXIT_S)
+
+
+def _end_interpreter() -> None:
+    """The process outlives a subinterpreter, so the library's threads would renew its locks for ever."""
+    if sys.is_finalizing():
+        return
+    worker.stop()
+    deadline = time.monotonic() + _EXIT_S
+    while _thread._count() and time.monotonic() < deadline:  # the worker's last steps, and callbacks
+        time.sleep(0.001)
+    if not _thread._count():
+        _native.queue_close(_native.queue_of_all)
+
+
+class _AfterAtexit:
+    """atexit drops its handlers when all have run, also those of the program that come after this module's."""
+
+    def __call__(self) -> None:
+        pass
+
+    def __del__(self) -> None:
+        _end_interpreter()
+
+
+if not _thread._is_main_interpreter():
+    atexit.register(_AfterAtexit())

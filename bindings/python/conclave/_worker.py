@@ -175,7 +175,11 @@ class Worker:
         self.process = os.getpid()
         self.ready: collections.deque[Callback] = collections.deque()
         self.at_exit: set[Callback] = set()
+        self.at_stop: set[Callback] = set()
+        self.awaited_threads: set[object] = set()  # a key for each thread whose post the worker must still take
+        self.stopped = False
         self.running: Task[Any] | None = None
+        self._tell_stop: Callback | None = None
         self._thread: dict[str, int] = {}
         self._completion = ctypes.c_void_p()
         self._receivers: dict[int, Callable[[Answer], object]] = {}
@@ -214,7 +218,7 @@ class Worker:
 
     def post(self, callback: Callback) -> None:
         """Lets the worker call this, after all that was posted before."""
-        if sys.is_finalizing():  # the worker has stopped for good
+        if self.stopped or sys.is_finalizing():
             return
         self._notice_fork()
         if not self._thread:
@@ -228,10 +232,22 @@ class Worker:
 
         No Python code runs in the thread that drops the last reference, so no signal can prevent it.
         """
+        if self.stopped:
+            return
         self._notice_fork()
         context = next(self._numbers)
         self._posted[context] = callback
         self._references[context] = weakref.ref(thing, functools.partial(_native.post, context))
+
+    def stop(self) -> None:
+        """Calls `at_stop` on the worker, and waits for its end. Nothing is posted afterwards."""
+        if self._thread or self._posted:
+            ended = allocate_lock()
+            ended.acquire()
+            self.post(functools.partial(setattr, self, "_tell_stop", ended.release))
+            ended.acquire()
+        self.stopped = True
+        self._references.clear()
 
     # For the worker itself.
 
@@ -296,11 +312,16 @@ class Worker:
         # Each caller that finds no worker starts one, because any of them may be interrupted. The first one stays.
         if self._thread.setdefault("id", thread_id()) != thread_id():
             return
-        while True:
+        while not self._tell_stop or self.awaited_threads:
             try:
                 self._run_once()
             except NO_MEMORY:
                 _await_memory()
+        try:
+            for callback in list(self.at_stop):
+                callback()
+        finally:
+            self._tell_stop()
 
 
 worker = Worker()
