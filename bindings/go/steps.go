@@ -112,13 +112,17 @@ func OpAdd(key string, n int64) Op {
 // OpDelete deletes a key, if it exists.
 func OpDelete(key string) Op { return Op{step{kind: _CONCLAVE_DO_DELETE, name: key}} }
 
-// OpDeleteRange deletes the keys from start up to, but not including, end. An empty bound means no
-// bound. It leaves out the keys that other actions of its list change.
+// OpDeleteRange deletes the keys from start up to, but not including, end. One of the two may be
+// empty: no bound. It leaves out the keys that other actions of its list change.
 func OpDeleteRange(start, end string) Op {
 	return Op{step{kind: _CONCLAVE_DO_DELETE_RANGE, name: start, value: end}}
 }
 
-// OpDeletePrefix is like OpDeleteRange, for the keys that begin with the prefix.
+// OpDeletePrefix is like OpDeleteRange, for the keys that begin with the prefix, which must not be
+// empty.
 func OpDeletePrefix(prefix string) Op {
 	return Op{step{kind: _CONCLAVE_DO_DELETE_PREFIX, name: prefix}}
 }
+
+// OpDeleteAll is like OpDeleteRange, for all keys.
+func OpDeleteAll() Op { return Op{step{kind: _CONCLAVE_DO_DELETE_ALL}} }

@@ -100,8 +100,8 @@ static bool read_end(const char *until, const struct key_name *name, struct key_
 
 // No revision spans several groups, so the user must choose one.
 static int delete_at_once(struct cli *cli, const struct key_name *name, const char *until) {
-    struct conclave_step step = {CONCLAVE_DO_DELETE_PREFIX, .name = name->bytes,
-                                 .name_length = name->length};
+    struct conclave_step step = {name->length ? CONCLAVE_DO_DELETE_PREFIX : CONCLAVE_DO_DELETE_ALL,
+                                 .name = name->bytes, .name_length = name->length};
     struct key_name end;
     if (until) {
         if (!read_end(until, name, &end)) return EXIT_USAGE;

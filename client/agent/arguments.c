@@ -230,13 +230,17 @@ static void check_token(struct call_review *review, uint64_t token) {
 
 static void check_step(struct call_review *review, const struct conclave_agent_step *step) {
     check_value(review, step->value, CONCLAVE_LARGE_MAX);
+    if (step->kind == CONCLAVE_DO_DELETE_RANGE || step->kind == CONCLAVE_DO_DELETE_PREFIX)
+        (void)require(review, step->name.length != 0 || step->value.length != 0,
+                      "The prefix or range is empty, which selects all keys, so nothing was "
+                      "deleted. If you mean that, use the action that deletes all keys.");
     if (step->kind == CONCLAVE_IF_GRANT) {
         (void)require(review, step->name.length == 0, "The fence of a grant has no name.");
         check_item(review, step->number, CONCLAVE_AGENT_ACQUIRE);
     } else if (step->kind == CONCLAVE_IF_RANGE || step->kind == CONCLAVE_DO_DELETE_RANGE) {
         (void)check_bound(review, step->name);
         (void)check_bound(review, step->value);
-    } else if (step->kind == CONCLAVE_DO_DELETE_PREFIX) {
+    } else if (step->kind == CONCLAVE_DO_DELETE_PREFIX || step->kind == CONCLAVE_DO_DELETE_ALL) {
         (void)check_bound(review, step->name);
     } else if (handle_is_fence(step->kind)) {
         check_name(review, step->name);

@@ -67,6 +67,7 @@ static enum wire_status_code add_prefix(struct key_task *task, struct conclave_s
                                         uint32_t origin) {
     char end[CONCLAVE_NAME_MAX];
     if (!name_fits(step.name, step.name_length) || step.value_length != 0) return WIRE_BAD_REQUEST;
+    if (step.kind == CONCLAVE_DO_DELETE_ALL && step.name_length != 0) return WIRE_BAD_REQUEST;
     step.kind = CONCLAVE_DO_DELETE_RANGE;
     step.value = end;
     step.value_length = range_prefix_end(step.name, step.name_length, end);
@@ -87,7 +88,7 @@ static enum wire_status_code copy_steps(struct engine *engine, struct key_task *
         const struct conclave_step *step = &given->steps[i];
         if (step->kind == CONCLAVE_IF_GRANT)
             status = add_grant(engine, task, *step, i);
-        else if (step->kind == CONCLAVE_DO_DELETE_PREFIX)
+        else if (step->kind == CONCLAVE_DO_DELETE_PREFIX || step->kind == CONCLAVE_DO_DELETE_ALL)
             status = add_prefix(task, *step, i);
         else
             status = transaction_copy_step(task, step, i);

@@ -67,13 +67,23 @@ static bool has_own_grants(const conclave_t *handle, const struct conclave_step 
     return true;
 }
 
+// An unset variable gives an empty text. Whoever means all keys uses CONCLAVE_DO_DELETE_ALL.
+static bool deletes_all_unasked(const struct conclave_step *steps, size_t count) {
+    for (const struct conclave_step *step = steps; step < steps + count; step++)
+        if ((step->kind == CONCLAVE_DO_DELETE_PREFIX || step->kind == CONCLAVE_DO_DELETE_RANGE) &&
+            step->name_length == 0 && step->value_length == 0)
+            return true;
+    return false;
+}
+
 static enum conclave_status start_transaction(conclave_t *handle,
                                               const struct engine_transaction *transaction,
                                               conclave_done_fn done, void *context) {
     struct handle_target target;
     struct engine_task task;
     if (!transaction->steps || transaction->count > CONCLAVE_LONG_STEPS_MAX ||
-        !has_own_grants(handle, transaction->steps, transaction->count))
+        !has_own_grants(handle, transaction->steps, transaction->count) ||
+        deletes_all_unasked(transaction->steps, transaction->count))
         return CONCLAVE_BAD_REQUEST;
     HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
     if (!take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;

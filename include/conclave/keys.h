@@ -220,6 +220,8 @@ enum conclave_status conclave_keys_watch(conclave_t *handle,
 
 // Each comment names the fields of the step beside its name. The numbers never change.
 // A range goes from `name` up to, but not including, `value`. Either may be empty: no bound.
+// But an unset variable must not delete all keys, so a deletion with an empty prefix, or with two
+// empty bounds, is CONCLAVE_BAD_REQUEST.
 enum conclave_step_kind {
     // These three take a `relation`. A missing key has revision 0 and version 0. It has no value,
     // so every comparison of its value is false.
@@ -240,7 +242,8 @@ enum conclave_step_kind {
     CONCLAVE_DO_PUT = 6,            // `value`, and perhaps `how`, `tag`, and `lease` or `ttl_ms`
     CONCLAVE_DO_DELETE = 7,         // a missing key is no error
     CONCLAVE_DO_DELETE_RANGE = 8,   // `value`
-    CONCLAVE_DO_DELETE_PREFIX = 33, // the keys that begin with `name`, which may be empty
+    CONCLAVE_DO_DELETE_PREFIX = 33, // the keys that begin with `name`
+    CONCLAVE_DO_DELETE_ALL = 34,    // all keys. It has no name
     CONCLAVE_DO_GET = 11,           // a missing key is no error
     CONCLAVE_DO_ADD = 12,           // `addend`, as conclave_add()
 };

@@ -189,6 +189,18 @@ def actions(scene):
     eventually(lambda: not client.get(key=e).found, "the key to expire", TIMEOUT_S)
 
 
+@case(clusters=("open",), alone=True)
+def only_its_name_deletes_all_keys(scene):
+    client, key = scene.client(), scene.name("key")
+    client.commit(conditions=[], success=[put(key, "")])
+    for unset in dict(kind="delete_prefix", key=""), dict(kind="delete_range", key="", end=""):
+        with refused("invalid_argument"):
+            client.commit(conditions=[], success=[unset])
+    expect(client.get(key=key), found=True)
+    client.commit(conditions=[], success=[dict(kind="delete_all", key="")])
+    expect(client.get(key=key), found=False)
+
+
 @case()
 def commits(scene):
     client, key = scene.client(), scene.name("key")

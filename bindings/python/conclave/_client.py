@@ -138,6 +138,7 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
     delete = _blocking(_keys.delete)
     delete_prefix = _blocking(_transactions.delete_prefix)
     delete_range = _blocking(_transactions.delete_range)
+    delete_all = _blocking(_transactions.delete_all)
     add = _blocking(_keys.add)
     raise_to = _blocking(_keys.raise_to)
     count = _blocking(_keys.count)

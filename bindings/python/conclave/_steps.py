@@ -44,7 +44,7 @@ class Step(NamedTuple):
         return _native.Step(self.kind, self.flags, self.tag, self.mode, *texts, self.number, self.amount)
 
     def group(self, link: Link) -> int:
-        if self.kind == _native.DO_DELETE_PREFIX:
+        if self.kind in (_native.DO_DELETE_PREFIX, _native.DO_DELETE_ALL):
             return link.group_of_prefix(self.name)
         is_range = self.kind in (_native.IF_RANGE, _native.DO_DELETE_RANGE)
         if is_range and self.value != _reading.end_of(_native.name_end, self.name):
@@ -150,13 +150,21 @@ def ttl_ms(ttl: float | None, lease: AnyLease | None) -> int:
     return 0 if ttl is None else to_ms("ttl", ttl, 0.001, LONG_TTL_S_MAX)
 
 
+def _deletion(kind: int, start: bytes, end: bytes, flags: int) -> Step:
+    if not start and not end:
+        raise invalid("The prefix or range is empty, which selects all keys. If you mean that, use delete_all().")
+    return Step(kind, start, end, flags=flags)
+
+
 def action(link: Link, part: Action, flags: int) -> Step:
     """The link is connected."""
+    if part.what == "delete_all":
+        return Step(_native.DO_DELETE_ALL, b"", flags=flags)
     if part.what == "delete_prefix":
-        return Step(_native.DO_DELETE_PREFIX, encode_name(part.name, least=0), flags=flags)
+        return _deletion(_native.DO_DELETE_PREFIX, encode_name(part.name, least=0), b"", flags)
     if part.what == "delete_range":
         start, end = encode_name(part.name, least=0), encode_name(part.value, least=0)
-        return Step(_native.DO_DELETE_RANGE, start, end, flags=flags)
+        return _deletion(_native.DO_DELETE_RANGE, start, end, flags)
     name = encode_name(part.name)
     if part.what in _BY_NAME:
         return Step(_BY_NAME[part.what], name, flags=flags)

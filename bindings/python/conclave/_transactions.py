@@ -108,5 +108,10 @@ async def delete_prefix(link: Link, prefix: Name) -> int:
 
 
 async def delete_range(link: Link, start: Name, end: Name) -> int:
-    """Like delete_prefix(), for the keys from `start` up to, but not including, `end`. Empty means no bound."""
+    """Like delete_prefix(), for the keys from `start` up to, but not including, `end`. One may be empty: no bound."""
     return (await commit(link, (), [txn.delete_range(start, end)])).changed
+
+
+async def delete_all(link: Link) -> int:
+    """Like delete_prefix(), for all keys. An empty prefix is refused, so that an unset variable deletes nothing."""
+    return (await commit(link, (), [txn.delete_all()])).changed

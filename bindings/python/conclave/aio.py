@@ -128,6 +128,7 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
     delete = _awaiting(_keys.delete)
     delete_prefix = _awaiting(_transactions.delete_prefix)
     delete_range = _awaiting(_transactions.delete_range)
+    delete_all = _awaiting(_transactions.delete_all)
     add = _awaiting(_keys.add)
     raise_to = _awaiting(_keys.raise_to)
     count = _awaiting(_keys.count)

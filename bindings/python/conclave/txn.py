@@ -29,6 +29,7 @@ __all__ = [
     "Unchanged",
     "add",
     "delete",
+    "delete_all",
     "delete_prefix",
     "delete_range",
     "get",
@@ -118,7 +119,7 @@ def unchanged(start: Name, end: Name, *, count: int, revision: int) -> Unchanged
 
 @dataclass(frozen=True)
 class Action:
-    what: str  # get, put, delete, add; touch, delete_range, delete_prefix
+    what: str  # get, put, delete, add; touch, delete_range, delete_prefix, delete_all
     name: Name
     value: Value = b""
     number: int = 0
@@ -165,7 +166,7 @@ def delete(name: Name) -> Action:
 
 
 def delete_range(start: Name, end: Name) -> Action:
-    """Deletes the keys from `start` up to, but not including, `end`. Empty means no bound.
+    """Deletes the keys from `start` up to, but not including, `end`. One of them may be empty: no bound.
 
     It leaves out the keys that other actions name.
     """
@@ -173,8 +174,13 @@ def delete_range(start: Name, end: Name) -> Action:
 
 
 def delete_prefix(prefix: Name) -> Action:
-    """Like delete_range(), for the keys that begin with `prefix`."""
+    """Like delete_range(), for the keys that begin with `prefix`, which must not be empty."""
     return Action("delete_prefix", prefix)
+
+
+def delete_all() -> Action:
+    """Like delete_range(), for all keys."""
+    return Action("delete_all", b"")
 
 
 def add(name: Name, number: int = 1) -> Action:

@@ -121,6 +121,7 @@ pub const CONCLAVE_DO_PUT: u32 = 6;
 pub const CONCLAVE_DO_DELETE: u32 = 7;
 pub const CONCLAVE_DO_DELETE_RANGE: u32 = 8;
 pub const CONCLAVE_DO_DELETE_PREFIX: u32 = 33;
+pub const CONCLAVE_DO_DELETE_ALL: u32 = 34;
 pub const CONCLAVE_DO_GET: u32 = 11;
 pub const CONCLAVE_DO_ADD: u32 = 12;
 pub const CONCLAVE_GRANTED: u32 = 1;

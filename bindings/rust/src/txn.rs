@@ -179,7 +179,8 @@ pub fn delete(key: &(impl AsRef<[u8]> + ?Sized)) -> Action<'_> {
     Action(step(ffi::CONCLAVE_DO_DELETE, key.as_ref(), b""))
 }
 
-/// Deletes the keys of a range, except for those that other actions change.
+/// Deletes the keys of a range, except for those that other actions change. Only one of its ends
+/// may be empty.
 pub fn delete_range<'a>(
     start: &'a (impl AsRef<[u8]> + ?Sized),
     end: &'a (impl AsRef<[u8]> + ?Sized),
@@ -188,9 +189,15 @@ pub fn delete_range<'a>(
     Action(step(ffi::CONCLAVE_DO_DELETE_RANGE, start, end))
 }
 
-/// Deletes the keys with a prefix, except for those that other actions change.
+/// Deletes the keys with a prefix, except for those that other actions change. The prefix must not
+/// be empty.
 pub fn delete_prefix(prefix: &(impl AsRef<[u8]> + ?Sized)) -> Action<'_> {
     Action(step(ffi::CONCLAVE_DO_DELETE_PREFIX, prefix.as_ref(), b""))
+}
+
+/// Deletes all keys, except for those that other actions change.
+pub fn delete_all() -> Action<'static> {
+    Action(step(ffi::CONCLAVE_DO_DELETE_ALL, b"", b""))
 }
 
 /// The result of a transaction.

@@ -364,6 +364,7 @@ Transaction &add_action(Transaction &to, const Json &step, bool succeeds) {
     if (kind == "get") return add(txn::get(key));
     if (kind == "add") return add(txn::add(key, step["addend"].integer()));
     if (kind == "delete") return add(txn::erase(key));
+    if (kind == "delete_all") return add(txn::erase_all());
     if (kind == "delete_prefix") return add(txn::erase_prefix(key));
     if (kind == "delete_range") return add(txn::erase_range(key, step["end"].bytes()));
     if (step["lease"].exists()) return add(txn::put(key, value, leases.at(step["lease"])));

@@ -135,6 +135,30 @@ static void a_scan_has_lengths_tags_and_deadlines(void **state) {
     conclave_close(c);
 }
 
+static void an_empty_text_deletes_nothing(void **state) {
+    conclave_t *c = live_open();
+    const struct conclave_step refused[] = {
+        {CONCLAVE_DO_DELETE_PREFIX, NAME("")},
+        {CONCLAVE_DO_DELETE_PREFIX, CONCLAVE_STEP_ELSE},
+        {CONCLAVE_DO_DELETE_RANGE, NAME(""), .value = ""},
+        {CONCLAVE_DO_DELETE_ALL, NAME("a")},
+    };
+    const struct conclave_result *result;
+    commit(c, PUT("a", 0));
+    (void)commit_all(c, &(struct conclave_step){CONCLAVE_DO_DELETE_ALL}, 1);
+    (void)commit_all(c, (struct conclave_step[]){PUT("a", 0), PUT("m", 0), PUT("z", 0)}, 3);
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        assert_int_equal(conclave_transact(c, &refused[i], 1, &result), CONCLAVE_BAD_REQUEST);
+    const struct conclave_step allowed[] = {
+        {CONCLAVE_DO_DELETE_RANGE, .value = "b", .value_length = 1},
+        {CONCLAVE_DO_DELETE_RANGE, NAME("n")},
+        {CONCLAVE_DO_DELETE_ALL},
+    };
+    for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++)
+        assert_int_equal(commit_all(c, &allowed[i], 1), 1);
+    conclave_close(c);
+}
+
 static void ranges_end_behind_the_longest_and_the_highest_names(void **state) {
     char name[CONCLAVE_NAME_MAX], end[CONCLAVE_NAME_MAX];
     memset(name, 0xff, sizeof name);
@@ -331,6 +355,7 @@ SUITE(client_large) {
         cmocka_unit_test(the_longest_value_is_written_and_read),
         cmocka_unit_test(a_read_starts_again_if_the_key_changes),
         cmocka_unit_test(a_scan_has_lengths_tags_and_deadlines),
+        cmocka_unit_test(an_empty_text_deletes_nothing),
         cmocka_unit_test(ranges_end_behind_the_longest_and_the_highest_names),
         cmocka_unit_test(a_watch_has_large_values_that_were_replaced_long_ago),
         cmocka_unit_test(several_large_values_of_one_revision_stay_in_order),

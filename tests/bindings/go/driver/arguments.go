@@ -98,6 +98,8 @@ func (c *command) op() conclave.Op {
 		return conclave.OpGet(key)
 	case "delete":
 		return conclave.OpDelete(key)
+	case "delete_all":
+		return conclave.OpDeleteAll()
 	case "delete_prefix":
 		return conclave.OpDeletePrefix(key)
 	case "delete_range":

@@ -164,6 +164,7 @@ final class Fields {
       case "put" -> steps.put(bytes("key"), bytes("value"), writeOptions());
       case "get" -> steps.get(bytes("key"));
       case "delete" -> steps.delete(bytes("key"));
+      case "delete_all" -> steps.deleteAll();
       case "delete_prefix" -> steps.deletePrefix(bytes("key"));
       case "delete_range" -> steps.deleteRange(bytes("key"), bytes("end"));
       case "add" -> steps.add(bytes("key"), number("addend"));

@@ -66,6 +66,7 @@ impl<'a> Decoded<'a> {
             "put" => txn::put(key, value),
             "get" => txn::get(key),
             "delete" => txn::delete(key),
+            "delete_all" => txn::delete_all(),
             "delete_prefix" => txn::delete_prefix(key),
             "delete_range" => txn::delete_range(key, &self.end),
             "add" => txn::add(key, step.signed("addend")),

@@ -148,15 +148,20 @@ inline Action erase(std::string_view key) noexcept {
     return {detail::step_of(CONCLAVE_DO_DELETE, key)};
 }
 
-/// Deletes the keys from `first` up to, but not including, `end`. An empty bound means no bound.
-/// It leaves out the keys that other actions change.
+/// Deletes the keys from `first` up to, but not including, `end`. One of the two may be empty: no
+/// bound. It leaves out the keys that other actions change.
 inline Action erase_range(std::string_view first, std::string_view end) noexcept {
     return {detail::step_of(CONCLAVE_DO_DELETE_RANGE, first, end)};
 }
 
-/// Like erase_range(), for the keys that begin with `prefix`.
+/// Like erase_range(), for the keys that begin with `prefix`, which must not be empty.
 inline Action erase_prefix(std::string_view prefix) noexcept {
     return {detail::step_of(CONCLAVE_DO_DELETE_PREFIX, prefix)};
+}
+
+/// Like erase_range(), for all keys.
+inline Action erase_all() noexcept {
+    return {detail::step_of(CONCLAVE_DO_DELETE_ALL, {})};
 }
 
 } // namespace txn

@@ -117,6 +117,7 @@ final class Abi {
   static final int DO_DELETE = 7;
   static final int DO_DELETE_RANGE = 8;
   static final int DO_DELETE_PREFIX = 33;
+  static final int DO_DELETE_ALL = 34;
   static final int DO_GET = 11;
   static final int DO_ADD = 12;
 

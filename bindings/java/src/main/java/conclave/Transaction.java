@@ -163,7 +163,7 @@ public final class Transaction {
     return step(Abi.DO_DELETE, key, Bytes.EMPTY, 0, 0);
   }
 
-  /** Deletes the keys of a range, except for those that other actions change. */
+  /** Deletes the keys of a range that no other action changes. Only one end may be empty. */
   public Transaction deleteRange(String start, String end) {
     return deleteRange(Bytes.of(start), Bytes.of(end));
   }
@@ -173,7 +173,7 @@ public final class Transaction {
     return step(Abi.DO_DELETE_RANGE, start, end, 0, 0);
   }
 
-  /** Deletes the keys with a prefix, except for those that other actions change. */
+  /** Deletes the keys with a prefix that no other action changes. An empty prefix is refused. */
   public Transaction deletePrefix(String prefix) {
     return deletePrefix(Bytes.of(prefix));
   }
@@ -181,6 +181,11 @@ public final class Transaction {
   /** As {@link #deletePrefix(String)}, with any bytes. */
   public Transaction deletePrefix(Bytes prefix) {
     return step(Abi.DO_DELETE_PREFIX, prefix, Bytes.EMPTY, 0, 0);
+  }
+
+  /** Deletes all keys that no other action changes. */
+  public Transaction deleteAll() {
+    return step(Abi.DO_DELETE_ALL, Bytes.EMPTY, Bytes.EMPTY, 0, 0);
   }
 
   /** The following actions are executed instead of the others if a condition is false. */
