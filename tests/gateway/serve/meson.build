@@ -23,5 +23,5 @@ foreach name, tier : {'Dev': 'ci', 'Gateway': 'ci', 'Burst': 'release', 'Outage'
   test('serve_' + name.to_lower(), python_test, args: [meson.project_build_root(), files('test_running.py'), name],
     depends: [conclave_gateway, conclave_cli], suite: ['cluster', tier], timeout: 300, priority: 5)
 endforeach
-test('serve_newer_openssl', find_program('newer_openssl.sh'), suite: ['cluster', 'release'], timeout: 1800, priority: 60,
-  is_parallel: false)
+test('serve_newer_openssl', find_program('newer_openssl.sh'), args: meson.project_build_root(),
+  depends: [conclaved, conclave_cli], suite: ['cluster', 'release'], timeout: 1800, priority: 60, is_parallel: false)

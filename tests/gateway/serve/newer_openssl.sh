@@ -1,23 +1,28 @@
 #!/usr/bin/env bash
-# newer_openssl.sh: builds the gateway with OpenSSL 3.5, and runs its tests of TLS. That series differs from 3.0 in
-# its warnings, and in the errors that it queues. It comes from OPENSSL_PREFIX, or from conda-forge with micromamba.
+# newer_openssl.sh BUILD: builds with the newest OpenSSL, and runs tests of all that uses it: handshakes, a program's
+# exit, nodes with the command line, Python, and the gateway. Then clients and nodes of both builds talk to each other.
+# The library comes from OPENSSL_PREFIX, or from scripts/newest-library.
 set -euo pipefail
+usual=$(realpath "$1")
 cd "$(dirname "$0")/../../.."
 . scripts/lib.sh
-skip() { echo "SKIPPED: newer_openssl: $*" >&2; exit 77; }
 
-! pkg-config --atleast-version 3.5 openssl || skip "the system has OpenSSL 3.5 or later, so all tests use it"
-prefix=${OPENSSL_PREFIX:-${XDG_CACHE_HOME:-$HOME/.cache}/conclave/openssl-3.5}
-if [ ! -f "$prefix/lib/pkgconfig/openssl.pc" ]; then
-    [ -z "${OPENSSL_PREFIX:-}" ] || die "OPENSSL_PREFIX has no lib/pkgconfig/openssl.pc"
-    command -v micromamba > /dev/null || skip "install micromamba, or set OPENSSL_PREFIX"
-    micromamba create -q -y -p "$prefix" -c conda-forge 'openssl=3.5' || skip "micromamba could not get OpenSSL 3.5"
-fi
+prefix=${OPENSSL_PREFIX:-$(scripts/newest-library openssl)}
+[ -f "$prefix/lib/pkgconfig/openssl.pc" ] || die "$prefix has no lib/pkgconfig/openssl.pc"
 
-probe=tests/gateway/serve/probe_server gateway=gateway/program/conclave-gateway
-build_targets="$probe $gateway client/conclave" build_strictly=yes build build-openssl "-Dpkg_config_path=$prefix/lib/pkgconfig"
-for program in build-openssl/$probe build-openssl/$gateway; do
+new=build-openssl probe=tests/gateway/serve/probe_server gateway=gateway/program/conclave-gateway
+security=tests/unit/security/unit_security library=tests/unit/client/unit_library
+build_targets="$probe $gateway $security $library client/conclave dataplane/conclaved python/_conclave.so" \
+    build_strictly=yes build $new "-Dpkg_config_path=$prefix/lib/pkgconfig"
+for program in $new/$probe $new/$gateway; do
     [[ $(ldd "$program") == *"$prefix/lib/libssl.so"* ]] || die "$program does not use the OpenSSL in $prefix"
 done
-tests/harness/run.sh build-openssl tests/gateway/serve/test_tls.py
-tests/harness/run.sh build-openssl tests/gateway/serve/test_status.py Starting
+
+# The other programs load it by its name.
+export LD_LIBRARY_PATH=$prefix/lib
+for suite in channel handshake keyring key_text gateways renewal dumps; do $new/$security "security_$suite"; done
+$new/$library client_program $new/client/conclave
+tests/python/run.sh $new tests/python/test_package.py Secure
+tests/harness/run.sh $new tests/gateway/serve/test_tls.py
+tests/harness/run.sh $new tests/gateway/serve/test_status.py Starting
+TEST_OLD_BUILD=$usual tests/harness/run.sh $new tests/cluster/test_two_openssl.py
