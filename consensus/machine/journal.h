@@ -11,6 +11,11 @@
 // If the ring is full, the oldest block is removed as a whole. So a search can compare the first
 // places of the blocks, and the floor is the place of the oldest block.
 //
+// One entry can have more events than the ring holds, and no reader can take them that fast. So a
+// journal may have an *overflow*: a second ring, to which the oldest blocks move instead of being
+// removed. It is used only while the journal has such a large entry, and by as much as the entry
+// has beyond half of the ring. Otherwise its memory is not touched.
+//
 // A reader remembers an offset. Offsets count all bytes that were ever written, so they only rise,
 // and are never 0. Events at offsets below `first` have been removed.
 #ifndef CONCLAVE_MACHINE_JOURNAL_H
@@ -39,11 +44,23 @@ struct journal {
     uint64_t first;            // offset of the oldest block
     uint64_t last;             // offset after the newest event
     struct journal_place next; // place after the newest event
+    uint64_t in_ring;          // blocks before this offset are in the overflow
+    struct journal_overflow {
+        uint8_t *bytes;
+        uint64_t capacity;        // 0: there is none
+        uint64_t allowed, end;    // so much may be in use while `first` is before `end`
+        uint64_t revision, since; // of the newest entry that has begun a block, and where it did
+    } overflow;
+    // May be NULL. Called before a block begins, so before the oldest one is removed. That is in the
+    // middle of an entry: the function may read the journal, and nothing else of the machine.
+    void (*before_block)(void *context);
+    void *context;
 };
 
 // `bytes` is a power of two, and at least JOURNAL_BYTES_MIN. The caller keeps the memory, which
 // must be aligned to 8.
 void journal_create(struct journal *journal, void *memory, size_t bytes);
+void journal_set_overflow(struct journal *journal, void *memory, size_t bytes); // likewise
 // Removes all events, and sets the floor to `from`. All earlier offsets are then below `first`.
 void journal_clear(struct journal *journal, struct journal_place from);
 

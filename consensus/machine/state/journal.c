@@ -18,17 +18,31 @@ void journal_create(struct journal *j, void *memory, size_t bytes) {
     journal_clear(j, (struct journal_place){0});
 }
 
+void journal_set_overflow(struct journal *j, void *memory, size_t bytes) {
+    assert(bytes >= JOURNAL_BYTES_MIN && (bytes & (bytes - 1)) == 0 && j->first == j->last);
+    j->overflow = (struct journal_overflow){.bytes = memory, .capacity = bytes};
+}
+
 void journal_clear(struct journal *j, struct journal_place from) {
     j->first = j->last = (j->last / BLOCK + 1) * BLOCK;
     j->next = from;
+    j->overflow.allowed = j->overflow.revision = 0;
 }
 
 static void *journal_at(const struct journal *j, uint64_t offset) {
     return j->bytes + (offset & j->mask);
 }
 
+static void *overflow_at(const struct journal *j, uint64_t offset) {
+    return j->overflow.bytes + (offset & (j->overflow.capacity - 1));
+}
+
+static const void *stored_at(const struct journal *j, uint64_t offset) {
+    return offset >= j->in_ring ? journal_at(j, offset) : overflow_at(j, offset);
+}
+
 static const struct journal_place *block_place(const struct journal *j, uint64_t block) {
-    return journal_at(j, block);
+    return stored_at(j, block);
 }
 
 struct journal_place journal_floor(const struct journal *j) {
@@ -44,14 +58,38 @@ uint64_t journal_newest(const struct journal *j, uint64_t bytes, struct journal_
 
 // ---------------------------------------------------------------- adding
 
-static void begin_block(struct journal *j) {
+// Large entries come in series, as when the leases of a dead client end. After the first one, each
+// counts for less, so that the series does not fill the ring.
+static void allow_overflow(struct journal *j, uint64_t revision) {
+    struct journal_overflow *overflow = &j->overflow;
+    if (j->first >= overflow->end) overflow->allowed = 0;
+    if (revision != overflow->revision) {
+        overflow->revision = revision;
+        overflow->since = j->last;
+    }
+    if (j->last - overflow->since <= j->mask / (overflow->allowed == 0 ? 2 : 16)) return;
+    overflow->allowed = min_u64(overflow->allowed + BLOCK, overflow->capacity);
+    overflow->end = j->last + BLOCK;
+}
+
+// For the block at j->last, in a full ring.
+static void make_room(struct journal *j) {
+    uint64_t oldest = j->last - (j->mask + 1);
+    j->in_ring = oldest + BLOCK;
+    if (j->in_ring - j->first > j->overflow.allowed) j->first = j->in_ring - j->overflow.allowed;
+    if (j->first <= oldest) memcpy(overflow_at(j, oldest), journal_at(j, oldest), BLOCK);
+}
+
+static void begin_block(struct journal *j, uint64_t revision) {
+    if (j->before_block != NULL) j->before_block(j->context);
     uint64_t used = j->last % BLOCK;
     if (used != 0) {
         memset(journal_at(j, j->last), 0,
                sizeof(uint64_t)); // no revision: the rest of the block is empty
         j->last += BLOCK - used;
     }
-    if (j->last - j->first > j->mask) j->first += BLOCK;
+    allow_overflow(j, revision);
+    if (j->last - j->first > j->mask) make_room(j);
     memcpy(journal_at(j, j->last), &j->next, sizeof j->next);
     j->last += sizeof j->next;
 }
@@ -61,7 +99,7 @@ static inline struct wire_happened *reserve_event(struct journal *j, uint64_t re
                                                   uint32_t bytes) {
     assert(revision >= j->next.revision);
     uint64_t used = j->last % BLOCK;
-    if (used == 0 || used + bytes + SPARE > BLOCK) begin_block(j);
+    if (used == 0 || used + bytes + SPARE > BLOCK) begin_block(j, revision);
     if (revision > j->next.revision) j->next = (struct journal_place){.revision = revision};
     struct wire_happened *event = journal_at(j, j->last);
     memset((uint8_t *)event + bytes - sizeof(uint64_t), 0, sizeof(uint64_t));
@@ -145,7 +183,7 @@ bool journal_restore(struct journal *j, uint64_t applied, const struct wire_happ
 const struct wire_happened *journal_next(const struct journal *j, uint64_t *offset) {
     while (*offset < j->last) {
         if (*offset % BLOCK == 0) *offset += sizeof(struct journal_place);
-        const struct wire_happened *event = journal_at(j, *offset);
+        const struct wire_happened *event = stored_at(j, *offset);
         if (event->revision != 0) {
             *offset += journal_event_bytes(event->name_length, event->value_length);
             return event;

@@ -5,7 +5,7 @@
 
 #include "options.h"
 
-#define NODE_MEMORY_BLOCKS 40u
+#define NODE_MEMORY_BLOCKS 42u
 
 struct node_memory {
     struct node_allocator *allocator; // NULL: the memory comes from the process

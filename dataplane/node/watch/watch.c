@@ -9,9 +9,9 @@
 // The longest time that a watch waits before it is answered without events. A client that is still
 // there then asks again. A client that is gone frees its place.
 #define WAIT_MS_MAX 30000u
-// Answers to watches use at most the other packets. Otherwise, a thousand watchers of one name
-// could delay a heartbeat.
-#define PACKETS_RESERVED (OUTBOX_PACKETS / 2)
+// Answers to watches use at most the other packets, which can wait long for a slow link. So they
+// leave packets for grants and notices, and delay a reply only a little.
+#define PACKETS_RESERVED (OUTBOX_PACKETS * 3 / 4)
 
 // A client gets at most this many moments. On a busy cluster, they cover a tenth of a second.
 #define MOMENTS_MAX 60u
@@ -20,6 +20,11 @@ static_assert(MOMENTS_MAX * sizeof(struct wire_moment) <= WIRE_VALUE_MAX,
 
 // Added to the times in watch_past, which can lie before the start of this machine's clock.
 #define PAST_OFFSET_NS (1ull << 62)
+
+// The ring's overflow (machine/journal.h) has room for the events of the largest entry: the end of
+// a lease with all the keys and locks that it can have. A ring of this size needs none.
+#define OVERFLOW_BYTES_MAX (64u << 20)
+#define OVERFLOW_RINGS     16u
 
 struct watches {
     struct core *core;
@@ -34,6 +39,14 @@ struct watches {
     uint64_t refused_ns;
 };
 
+static bool add_overflow(struct watches *watches, uint32_t history_bytes, char error[256]) {
+    if (history_bytes >= OVERFLOW_BYTES_MAX) return true;
+    uint32_t bytes = min_u32(OVERFLOW_RINGS * history_bytes, OVERFLOW_BYTES_MAX);
+    void *overflow = node_memory_reserve(&watches->core->memory, bytes, false, error);
+    if (overflow != NULL) journal_set_overflow(&watches->journal, overflow, bytes);
+    return overflow != NULL;
+}
+
 struct watches *watches_create(struct core *core, struct machine *machine, char error[256]) {
     const struct node_options *o = &core->options;
     uint32_t history_bytes = o->history_bytes != 0 ? o->history_bytes : JOURNAL_BYTES_MIN;
@@ -45,6 +58,7 @@ struct watches *watches_create(struct core *core, struct machine *machine, char 
     if (watches == NULL || history == NULL || table == NULL) return NULL;
     watches->core = core;
     journal_create(&watches->journal, history, history_bytes);
+    if (!add_overflow(watches, history_bytes, error)) return NULL;
     watch_table_create(&watches->table, o->watches, &watches->journal, &table);
     watches->machine = watches->table.machine = machine;
     machine_set_journal(machine, &watches->journal);
@@ -219,7 +233,7 @@ static void send_watch_answer(struct watches *watches, bool leads, struct watch_
 }
 
 uint32_t watches_answer(struct watches *watches, bool leads) {
-    if (watches->table.count == 0 || watches->core->restoring) return 0;
+    if (watch_table_is_empty(&watches->table) || watches->core->restoring) return 0;
     uint64_t applied = machine_number(watches->machine);
     watches->table.touched = machine_changes(watches->machine).touched;
     uint32_t work = watch_table_look(&watches->table, applied, watches->core->now_ns),

@@ -14,6 +14,7 @@ struct waiting_question {
     uint32_t from_number;
     uint32_t prev, next; // in its list
     uint32_t list;
+    uint32_t subject; // 0: it is a mirror's
     uint32_t stamp;
     uint32_t revocations; // machine_revocations_seen() when it was stamped
     uint8_t mode;
@@ -25,7 +26,7 @@ struct waiting_question {
     bool has_hidden; // since its last frame: see WIRE_FEED_HIDDEN
     uint8_t name[WIRE_NAME_MAX];
 };
-static_assert(sizeof(struct waiting_question) == 336,
+static_assert(sizeof(struct waiting_question) == 344,
               "docs/reference/settings.md counts with this size");
 static_assert(WIRE_FEED_FRAMES_MAX <= UINT8_MAX, "frames are counted in a byte");
 
@@ -60,8 +61,10 @@ size_t watch_table_bytes(uint32_t capacity) {
     return carve_bytes(((size_t)capacity + 1) * sizeof(struct waiting_question)) +
            carve_bytes(((size_t)buckets_of(capacity) + FREE) * sizeof(struct watch_list)) +
            index_bytes(capacity) + 2 * wheel_bytes(capacity) +
-           watch_index_bytes(buckets_of(capacity));
+           watch_index_bytes(buckets_of(capacity)) + watch_subjects_bytes(capacity);
 }
+
+static void keep_up(void *table);
 
 void watch_table_create(struct watch_table *t, uint32_t capacity, struct journal *journal,
                         uint8_t **memory) {
@@ -73,7 +76,10 @@ void watch_table_create(struct watch_table *t, uint32_t capacity, struct journal
     wheel_create(&t->deadlines, capacity, memory);
     wheel_create(&t->revisions, capacity, memory);
     watch_index_create(&t->events, buckets, memory);
+    watch_subjects_create(&t->subjects, capacity, memory);
     t->gap_bucket = buckets;
+    journal->before_block = keep_up;
+    journal->context = t;
 }
 
 // ---------------------------------------------------------------- lists
@@ -108,38 +114,12 @@ static bool is_waiting(const struct watch_table *t, const struct waiting_questio
     return q->list <= t->mask;
 }
 
-static uint32_t *kind_count(struct watch_table *t, const struct waiting_question *q) {
-    return q->mode & WIRE_WATCH_PREFIX ? &t->prefixes[q->name_length] : &t->whole;
-}
-
 static void leave_list(struct watch_table *t, uint32_t slot) {
-    const struct waiting_question *q = question_at(t, slot);
-    if (is_waiting(t, q)) {
-        t->waiting--;
-        --*kind_count(t, q);
-    }
+    if (is_waiting(t, question_at(t, slot))) t->waiting--;
     list_remove(t, slot);
 }
 
 // ---------------------------------------------------------------- waiting
-
-// FNV-1a. It takes one byte after the other, so one pass over a name gives the hashes of all its
-// prefixes.
-static uint64_t hash_begin(uint8_t space) {
-    return 0xcbf29ce484222325ull ^ space;
-}
-static uint64_t hash_more(uint64_t hash, uint8_t byte) {
-    return (hash ^ byte) * 0x100000001b3ull;
-}
-static uint32_t bucket(const struct watch_table *t, uint64_t hash, bool prefix) {
-    return (uint32_t)index_hash(hash + prefix) & t->mask;
-}
-static uint32_t bucket_of_name(const struct watch_table *t, uint8_t mode, const uint8_t *name,
-                               uint32_t length) {
-    uint64_t hash = hash_begin(mode & (uint8_t)~WIRE_WATCH_PREFIX);
-    for (uint32_t i = 0; i < length; i++) hash = hash_more(hash, name[i]);
-    return bucket(t, hash, (mode & WIRE_WATCH_PREFIX) != 0);
-}
 
 static bool is_mirror(const struct waiting_question *q) {
     return (q->feed_flags & WIRE_FEED_MIRROR) != 0;
@@ -164,14 +144,8 @@ static void begin_waiting(struct watch_table *t, uint32_t slot) {
         list_append(t, slot, t->mask + MIRRORING);
         return;
     }
-    if (t->waiting++ == 0) { // no question was waiting, so older events concern none
-        t->shown_offset = q->offset;
-        t->shown = q->place;
-        t->gap_bucket = t->mask + 1;
-        t->gap_offset = 0;
-    }
-    ++*kind_count(t, q);
-    list_append(t, slot, bucket_of_name(t, q->mode, q->name, q->name_length));
+    t->waiting++;
+    list_append(t, slot, q->subject - 1);
 }
 
 // From waiting to running. The question continues after the last event that was compared with it.
@@ -196,6 +170,7 @@ static uint32_t asker_hash(uint64_t endpoint, uint64_t sequence) {
 static void remove_question(struct watch_table *t, uint32_t slot) {
     const struct waiting_question *q = question_at(t, slot);
     leave_list(t, slot);
+    if (q->subject != 0) watch_subjects_release(&t->subjects, q->subject);
     wheel_remove(&t->deadlines, slot);
     wheel_remove(&t->revisions, slot);
     index_remove(&t->askers, asker_hash(q->endpoint, q->sequence), slot);
@@ -231,6 +206,18 @@ static uint64_t wheel_time(uint64_t revision) {
     return (revision < most ? revision : most) << shift;
 }
 
+static uint32_t take_subject(struct watch_table *t, const struct wire_request *request,
+                             uint64_t until_ns) {
+    if (t->subjects.count == 0) { // older events concern none
+        t->shown_offset = t->journal->last;
+        t->shown = t->unbroken = t->journal->next;
+        t->gap_bucket = t->mask + 1;
+        t->gap_offset = 0;
+    }
+    struct journal_place next = t->shown_offset == t->journal->last ? t->journal->next : t->shown;
+    return watch_subjects_take(&t->subjects, request, next, until_ns);
+}
+
 bool watch_table_exceeds(const struct watch_table *t, uint64_t endpoint,
                          const struct wire_request *request, uint64_t quota) {
     return t->of_owner[wire_stamp_owner(request->head.flags)] >= quota &&
@@ -256,6 +243,7 @@ bool watch_table_ask(struct watch_table *t, uint64_t endpoint, const struct wire
     q->has_hidden = false;
     q->mode = request->mode;
     q->name_length = request->name_length;
+    q->subject = is_mirror(q) ? 0 : take_subject(t, request, until_ns);
     // A client that does not know the newest revision yet gets it at once.
     q->due = request->revision == 0;
     if (q->due) q->place = (struct journal_place){.revision = applied + 1};
@@ -317,7 +305,6 @@ static void wake_mirrors(struct watch_table *t, uint32_t *budget) {
 // end.
 static bool show_to_bucket(struct watch_table *t, uint32_t number,
                            const struct wire_happened *event, uint32_t *budget) {
-    (void)spend(budget, WATCH_STEPS_LOOKUP);
     for (uint32_t slot = t->lists[number].first, next; slot != 0; slot = next) {
         const struct waiting_question *q = question_at(t, slot);
         next = q->next;
@@ -331,23 +318,44 @@ static bool show_to_bucket(struct watch_table *t, uint32_t number,
 }
 
 static bool show_event(struct watch_table *t, const struct wire_happened *event, uint32_t *budget) {
-    const uint8_t *name = (const uint8_t *)(event + 1);
-    uint64_t hash = hash_begin(event->space);
-    (void)spend(budget, 1u + event->name_length / 8u);
-    for (uint32_t length = 0;; length++) {
-        if (t->prefixes[length] > 0 && !show_to_bucket(t, bucket(t, hash, true), event, budget))
-            return false;
-        if (length == event->name_length) break;
-        hash = hash_more(hash, name[length]);
-    }
-    return t->whole == 0 || show_to_bucket(t, bucket(t, hash, false), event, budget);
+    uint32_t subjects[WATCH_SUBJECTS_OF_EVENT];
+    uint32_t count = watch_subjects_compare(&t->subjects, event, subjects);
+    for (uint32_t i = 0; i < count; i++)
+        if (!show_to_bucket(t, subjects[i] - 1, event, budget)) return false;
+    return true;
 }
 
-// The history has lost events before they were compared with the waiting questions.
+// Compares the events before the offset `end`. False: the budget was used up, and the next call
+// continues with the same event.
+static bool show_until(struct watch_table *t, uint64_t end, uint32_t *budget) {
+    while (t->shown_offset < end) {
+        uint64_t behind = t->shown_offset;
+        const struct wire_happened *event = journal_next(t->journal, &behind);
+        assert(event != NULL); // the history ends with an event
+        if (!show_event(t, event, budget)) return false;
+        t->shown_offset = behind;
+        t->shown = (struct journal_place){event->revision, event->number + 1ull};
+    }
+    return true;
+}
+
+static bool history_was_replaced(const struct watch_table *t) {
+    return t->shown_offset < t->journal->first;
+}
+
+// One entry can have more events than the history holds. This wakes each question at most once.
+static void keep_up(void *table) {
+    struct watch_table *t = table;
+    uint64_t last = t->journal->last;
+    if (t->subjects.count == 0 || history_was_replaced(t) || last < WATCH_LAG_BYTES) return;
+    (void)show_until(t, last - WATCH_LAG_BYTES, &(uint32_t){UINT32_MAX});
+}
+
+// The events of the new history are not compared, because they may be many. The questions read them.
 static void open_gap(struct watch_table *t) {
     if (t->gap_bucket > t->mask) t->gap = t->shown; // otherwise an older gap is still open
-    t->gap_offset = t->shown_offset = t->journal->first;
-    t->shown = journal_floor(t->journal);
+    t->gap_offset = t->shown_offset = t->journal->last;
+    t->shown = t->unbroken = t->journal->next;
     t->gap_bucket = 0;
 }
 
@@ -361,35 +369,36 @@ static void wake_behind_gap(struct watch_table *t, uint32_t *budget) {
     }
 }
 
-static void show_new(struct watch_table *t, uint64_t applied, uint32_t *budget) {
-    const struct journal *journal = t->journal;
-    if (t->waiting == 0) return;
-    if (t->shown_offset < journal->first) open_gap(t);
+static bool has_events_to_show(const struct watch_table *t) {
+    return t->subjects.count > 0 && t->shown_offset < t->journal->last;
+}
+
+static void show_new(struct watch_table *t, uint64_t applied, uint64_t now_ns, uint32_t *budget) {
+    if (t->subjects.count == 0) return;
+    if (history_was_replaced(t)) open_gap(t);
     wake_behind_gap(t, budget);
-    while (*budget > 0) {
-        uint64_t behind = t->shown_offset;
-        const struct wire_happened *event = journal_next(journal, &behind);
-        if (event == NULL) {
-            t->shown_offset = journal->last;
-            t->shown = later(t->shown, (struct journal_place){.revision = applied + 1});
-            return;
-        }
-        if (!show_event(t, event, budget)) return; // the next call continues with this event
-        t->shown_offset = behind;
-        t->shown = (struct journal_place){event->revision, event->number + 1ull};
-    }
+    bool has_events = has_events_to_show(t);
+    if (!show_until(t, t->journal->last, budget)) return;
+    t->shown = later(t->shown, (struct journal_place){.revision = applied + 1});
+    // Without events, a subject costs nothing. So its end needs no timer.
+    while (has_events && *budget > 0 && watch_subjects_expire(&t->subjects, now_ns))
+        (void)spend(budget, WATCH_STEPS_WAKE);
 }
 
 uint32_t watch_table_look(struct watch_table *t, uint64_t applied, uint64_t now_ns) {
     uint32_t budget = WATCH_BUDGET;
-    if (t->count == 0) return 0;
     wake_due(t, applied, now_ns, &budget);
     wake_mirrors(t, &budget);
-    show_new(t, applied, &budget);
+    show_new(t, applied, now_ns, &budget);
     return WATCH_BUDGET - budget;
 }
 
 // ---------------------------------------------------------------- answering
+
+static uint32_t bucket_of_name(const struct watch_table *t, uint8_t space, const uint8_t *name,
+                               uint32_t length) {
+    return (uint32_t)index_hash(watch_hash(space, name, length)) & t->mask;
+}
 
 // Adds a slice of events to the index.
 static void extend_index(struct watch_table *t, uint32_t *budget) {
@@ -476,9 +485,19 @@ static bool read_events(struct watch_table *t, struct waiting_question *q, uint3
     return false;
 }
 
+// Moves the question behind the compared events, if none from its place on has concerned it.
+static void skip_quiet(const struct watch_table *t, struct waiting_question *q) {
+    if (q->subject == 0 || !journal_before(q->place, t->shown) ||
+        journal_before(q->place, later(t->subjects.slots[q->subject].quiet, t->unbroken)))
+        return;
+    q->place = t->shown;
+    q->offset = t->shown_offset;
+}
+
 // Finds the question's place in the history, which may have moved on or been replaced. False: it is
 // gone.
 static bool find_place(const struct watch_table *t, struct waiting_question *q, uint32_t *budget) {
+    skip_quiet(t, q);
     if (q->offset >= t->journal->first) return true;
     if (journal_before(q->place, journal_floor(t->journal))) return false;
     (void)spend(budget, WATCH_STEPS_ANSWER);
@@ -575,11 +594,11 @@ bool watch_table_answer(struct watch_table *t, uint64_t applied, uint32_t *budge
 }
 
 uint64_t watch_table_wake_ns(const struct watch_table *t, uint64_t applied) {
-    if (t->count == 0) return UINT64_MAX;
+    if (has_events_to_show(t)) return 0;
+    if (watch_table_is_empty(t)) return UINT64_MAX;
     if (t->lists[t->mask + RUNNING].first != 0 ||
         wheel_next(&t->revisions) <= wheel_time(applied) || mirror_has_news(t))
         return 0;
-    if (t->waiting > 0 && (t->gap_bucket <= t->mask || t->shown_offset < t->journal->last))
-        return 0;
+    if (t->subjects.count > 0 && t->gap_bucket <= t->mask) return 0;
     return wheel_next(&t->deadlines);
 }

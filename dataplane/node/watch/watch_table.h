@@ -5,7 +5,7 @@
 // the history on. It is in one of four states:
 //   running   There are events after its place that it has not looked at yet. It looks at a few of
 //             them per slice. A question for a whole name skips other names (watch_index.h).
-//   waiting   It has looked at all events. The table finds it by the hash of its name or prefix. So
+//   waiting   It has looked at all events, and is in the list of its subject (watch_subjects.h). So
 //             a new event is compared only with the questions for this name, however many others
 //             there are.
 //   mirroring The same for a client that copies all keys (feed.h). Each event wakes it.
@@ -16,9 +16,11 @@
 // from the answer's place misses no event and gets none twice. A question of FEED stays in the table
 // until the last frame of its answer. Here each frame counts as an answer.
 //
-// The history is a ring, so it can lose events that a question has not looked at. A snapshot from
-// the leader replaces the whole history. In both cases, the question continues from its place if
-// the history still goes back that far. If not, the answer is WIRE_COMPACTED.
+// The history is a ring, so it can lose events that a question has not looked at. But the table
+// compares each event with the subjects before that, if need be in the middle of an entry. So a
+// question skips what did not concern its subject, also if the history no longer has it. A snapshot
+// from the leader replaces the whole history, and nothing is known about the events in between. The
+// answer is WIRE_COMPACTED if the question may have missed an event.
 //
 // While a question waits, its stamp (its sender's identity) can become invalid, or lose the
 // permission. The question would then skip all events. So its answer is WIRE_BUSY, without a place.
@@ -35,8 +37,9 @@
 #include "machine/journal.h"
 #include "machine/machine.h"
 #include "watch_index.h"
+#include "watch_subjects.h"
 
-// The work per round, in steps of about 10 ns. A round has this budget twice: to find the questions
+// The work per round, in steps of about 10 ns. A round has this budget twice: to wake the questions
 // that new events concern, and to answer questions. Together, this takes at most about 50 us.
 #define WATCH_BUDGET 2048u
 // The cost of single operations in steps, as measured.
@@ -45,6 +48,10 @@
 #define WATCH_STEPS_ANSWER 32u
 // A question looks at this many events in one slice of work.
 #define WATCH_SLICE 128u
+// Comparing events with the subjects has no budget, because it must keep up with the entries. It
+// costs a few nanoseconds for each byte of a name, and leaves at most about this much to a round.
+#define WATCH_LAG_BYTES (4u * JOURNAL_BLOCK_BYTES)
+static_assert(2 * WATCH_LAG_BYTES <= JOURNAL_BYTES_MIN, "events are compared before they go");
 
 struct waiting_question;
 struct watch_list {
@@ -55,8 +62,9 @@ struct watch_table {
     struct journal *journal;
     const struct machine *machine;      // says what a stamp may read. NULL: no question has a stamp
     struct waiting_question *questions; // by slot, from 1
-    struct watch_list *lists; // the buckets, then one for each other state, and the free ones
-    uint32_t mask;            // buckets - 1
+    struct watch_list
+        *lists;    // a bucket for each subject, a list for each other state, and the free ones
+    uint32_t mask; // buckets - 1
     uint32_t capacity;
     uint32_t used;             // slots that have ever held a question
     uint32_t count;            // all questions
@@ -65,13 +73,12 @@ struct watch_table {
     struct wheel deadlines;    // all questions
     struct wheel revisions;    // the questions that are ahead
     struct watch_index events; // filled only when a question is far behind
-    // Number of waiting questions for whole names, and for prefixes of each length.
-    uint32_t whole;
-    uint32_t prefixes[WIRE_NAME_MAX + 1];
-    // All events before this place have been compared with the waiting questions.
+    struct watch_subjects subjects;
+    // All events before this place have been compared with the subjects and the waiting questions.
     uint64_t shown_offset;
     struct journal_place shown;
-    // The history has lost events before they were compared. Questions that have waited since
+    struct journal_place unbroken; // ... if they are at or after this one
+    // The history was replaced before its events were compared. Questions that have waited since
     // before `gap_offset` may have missed events after `gap`. They have to run again, and this is
     // done bucket by bucket. gap_bucket > mask: all have been woken.
     uint64_t gap_offset;
@@ -92,9 +99,14 @@ struct watch_answer {
 };
 
 size_t watch_table_bytes(uint32_t capacity);
-// Takes watch_table_bytes() of zeroed memory from *memory, and moves *memory behind them.
+// Takes watch_table_bytes() of zeroed memory from *memory, and moves *memory behind them. From now
+// on the journal calls the table, which must not move.
 void watch_table_create(struct watch_table *table, uint32_t capacity, struct journal *journal,
                         uint8_t **memory);
+
+static inline bool watch_table_is_empty(const struct watch_table *table) {
+    return (table->count | table->subjects.count) == 0;
+}
 
 // Adds a valid WIRE_OP_WATCH or WIRE_OP_FEED. It is answered at `until_ns` at the latest. It replaces an older
 // question of the same client with the same sequence. False: the table is full.

@@ -13,7 +13,7 @@
 #include "machine/journal.h"
 #include "suite.h"
 
-#define EVENTS     30000u
+#define EVENTS     40000u
 #define RING_BYTES JOURNAL_BYTES_MIN
 
 struct told {
@@ -139,6 +139,38 @@ static void test_one_entry_larger_than_the_ring(void **state) {
     check_from((struct journal_place){10, 0});
 }
 
+static void add_small_entries(uint64_t bytes) {
+    for (uint64_t end = journal.last + bytes; journal.last < end;)
+        add_event(journal.next.revision + 1, 30, 0);
+}
+
+static void add_large_entry(uint64_t bytes) {
+    uint64_t revision = journal.next.revision + 1;
+    for (uint64_t end = journal.last + bytes; journal.last < end;) add_event(revision, 100, 0);
+}
+
+// A reader that is a little behind when large entries come can take its time for them.
+static void test_large_entries_move_to_the_overflow(void **state) {
+    static _Alignas(8) uint8_t overflow[8 * RING_BYTES];
+    static const uint8_t untouched[sizeof overflow];
+    journal_set_overflow(&journal, overflow, sizeof overflow);
+    add_small_entries(2 * RING_BYTES);
+    assert_memory_equal(overflow, untouched, sizeof overflow);
+    for (uint32_t round = 0; round < 3; round++) {
+        uint32_t read = told_count;
+        add_small_entries(RING_BYTES / 16);
+        for (uint32_t i = 0; i < 2; i++) add_large_entry(3 * RING_BYTES);
+        add_small_entries(RING_BYTES / 16);
+        assert_true(check_floor() <= read);
+        check_from(told[read].place);
+        add_small_entries(round == 0 ? 8 * RING_BYTES : 0);
+        if (round == 0) assert_true(journal.last - journal.first <= RING_BYTES);
+    }
+    add_large_entry(10 * RING_BYTES);
+    assert_int_equal(told[check_floor()].place.revision, journal.next.revision);
+    assert_in_range(journal.last - journal.first, sizeof overflow, sizeof overflow + RING_BYTES);
+}
+
 static void test_the_largest_events_follow_each_other(void **state) {
     (void)state;
     for (uint32_t i = 1; i <= 300; i++) add_event(i, WIRE_NAME_MAX, WIRE_VALUE_MAX);
@@ -177,6 +209,7 @@ SUITE(machine_journal) {
         cmocka_unit_test_setup_teardown(test_random_events_are_read_from_any_place, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_one_entry_larger_than_the_ring, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_large_entries_move_to_the_overflow, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_largest_events_follow_each_other, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_reader_goes_on_where_it_was, setup, teardown),
         cmocka_unit_test_setup_teardown(test_cleared_it_is_complete_from_there, setup, teardown),

@@ -428,6 +428,91 @@ static void test_who_waits_is_told_of_a_loss(void **state) {
     }
 }
 
+// One entry with twice as many events as the history holds, after `first` if that is not NULL.
+static void flood(struct side *side, const char *first) {
+    uint64_t revision = side->applied + 1;
+    if (first != NULL) happen(revision, 0, first, (uint32_t)strlen(first));
+    for (uint32_t i = 0; i < 3000; i++) happen(revision, 0, "other", 5);
+    apply_to(side, revision);
+}
+
+// Of a question that does not wait. The watcher stays where it is, as if the answer were lost.
+static enum wire_status_code status_for(struct side *side, const struct watcher *w) {
+    struct watch_answer answer;
+    assert_true(ask(side, ENDPOINT, w, 0));
+    assert_true(answered(side, &answer));
+    assert_true(answer.bytes == 0 && answer.next.revision == side->applied + 1);
+    return answer.status;
+}
+
+static void test_other_names_end_no_question_that_waits(void **state) {
+    struct side *side = &sides[0];
+    struct watch_answer answer;
+    struct watcher all[] = {on("a", 0, 1), on("a", WIRE_WATCH_PREFIX, 1), on("o", 0, 1),
+                            on("", WIRE_WATCH_PREFIX | 1, 1)};
+    for (uint32_t i = 0; i < 4; i++) assert_true(ask(side, ENDPOINT + i, &all[i], SECOND));
+    assert_false(answered(side, &answer));
+    flood(side, NULL);
+    assert_false(answered(side, &answer));
+    happen(2, 0, "a", 1);
+    happen(2, 0, "o", 1);
+    happen(2, 1, "x", 1);
+    apply_to(side, 2);
+    for (uint32_t i = 0; i < 4; i++) {
+        assert_true(answered(side, &answer));
+        struct watcher *w = &all[answer.endpoint - ENDPOINT];
+        hear(w, &answer);
+        assert_true(w->told == 1 && w->late == 0);
+    }
+}
+
+// The watcher may be asking another node, or its datagram is lost.
+static void test_other_names_end_no_watch_between_its_questions(void **state) {
+    struct side *side = &sides[0];
+    struct watcher whole = on("a", 0, 1), prefix = on("a", WIRE_WATCH_PREFIX, 1);
+    for (uint32_t i = 0; i < 3; i++, now_ns += WATCH_SUBJECT_NS - 1) {
+        if (i > 0) flood(side, NULL);
+        assert_int_equal(status_for(side, &whole), WIRE_OK);
+        assert_int_equal(status_for(side, &prefix), WIRE_OK);
+    }
+    flood(side, "ab");
+    assert_int_equal(status_for(side, &whole), WIRE_OK);
+    assert_int_equal(status_for(side, &prefix), WIRE_COMPACTED);
+    prefix.place = (struct journal_place){side->applied, 1}; // another node has told it of "ab"
+    assert_int_equal(status_for(side, &prefix), WIRE_OK);
+}
+
+static void test_a_node_skips_only_what_it_has_compared(void **state) {
+    struct side *side = &sides[0];
+    struct watcher known = on("a", 0, 1), unknown = on("b", 0, 1);
+    assert_int_equal(status_for(side, &known), WIRE_OK);
+    flood(side, "b");
+    assert_int_equal(status_for(side, &unknown), WIRE_COMPACTED);
+    journal_clear(&side->journal, (struct journal_place){.revision = ++side->applied + 1});
+    flood(side, NULL);
+    assert_int_equal(status_for(side, &known), WIRE_COMPACTED);
+}
+
+static void test_subjects_end_with_their_time_or_their_room(void **state) {
+    struct side *side = &sides[0];
+    struct watch_answer answer;
+    struct watcher waits = on("w", 0, 1), first = on("a", 0, 1), w = on("name", 0, 1);
+    assert_true(ask(side, ENDPOINT + 1, &waits, SECOND));
+    assert_int_equal(status_for(side, &first), WIRE_OK);
+    for (uint32_t i = 0; i < 3 * side->table.capacity; i++) {
+        memcpy(w.name, &i, sizeof i);
+        assert_int_equal(status_for(side, &w), WIRE_OK);
+    }
+    flood(side, NULL);
+    assert_int_equal(status_for(side, &w), WIRE_OK);
+    assert_int_equal(status_for(side, &first), WIRE_COMPACTED);
+    now_ns += SECOND + WATCH_SUBJECT_NS;
+    assert_true(answered(side, &answer) && answer.status == WIRE_OK);
+    flood(side, NULL);
+    assert_false(answered(side, &answer));
+    assert_true(watch_table_is_empty(&side->table));
+}
+
 // A question that does not wait still gets the events that are already there.
 static void test_the_past_is_looked_through_to_its_end(void **state) {
     (void)state;
@@ -487,6 +572,14 @@ SUITE(watch_table) {
         cmocka_unit_test_setup_teardown(test_a_round_does_its_share, setup_large, teardown),
         cmocka_unit_test_setup_teardown(test_all_hear_of_one_event_once, setup_many, teardown),
         cmocka_unit_test_setup_teardown(test_who_waits_is_told_of_a_loss, setup_many, teardown),
+        cmocka_unit_test_setup_teardown(test_other_names_end_no_question_that_waits, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_other_names_end_no_watch_between_its_questions, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_node_skips_only_what_it_has_compared, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_subjects_end_with_their_time_or_their_room, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_the_past_is_looked_through_to_its_end, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_late_watchers_skip_other_names, setup_large, teardown),

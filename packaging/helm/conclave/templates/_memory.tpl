@@ -33,7 +33,7 @@ docs/reference/settings.md, and of "Memory and CPU" in docs/reference/gateway-se
   (list "limits" "pieces" 4194304 65))) -}}
 {{- $rest := include "conclave.bytes" (list . (list
   (list "limits" "history" "4MiB" 1)
-  (list "limits" "watches" 16384 470)
+  (list "limits" "watches" 16384 540)
   (list "raft" "log_size" "16MiB" 1)
   (list "raft" "log_entries" 262144 56))) -}}
 {{- $backlog := min (mul 4 $tables) (mul 1536 1048576) -}}
