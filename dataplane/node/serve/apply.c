@@ -20,6 +20,7 @@ static void remember_lease_user(struct service *service, const struct wire_reque
          renews = request->op == WIRE_OP_LEASE_KEEPALIVE;
     bool listens = (renews || request->op == WIRE_OP_LOCK_ACQUIRE) && request->acquire_flags != 0;
     if (!(grants || renews || listens) || reply->status > WIRE_QUEUED) return;
+    if (renews) renewers_note(service, request->session, endpoint);
     uint64_t lease = grants ? reply->new_lease : request->lease;
     uint32_t slot = machine_lease_slot(service->machine, lease);
     if (slot == UINT32_MAX) return;
@@ -66,24 +67,8 @@ uint64_t service_lease_endpoint(const struct service *service, uint64_t lease) {
     return service->lease_users[slot].endpoint;
 }
 
-// A lease can have 65,536 grants, and one event tells their holder that all have ended.
-static bool repeats_end_of_lease(struct service *service, const struct machine_notice *notice,
-                                 uint64_t endpoint) {
-    struct lease_user *told = &service->told_of_end;
-    bool ends = notice->status == WIRE_NO_LEASE || notice->status == WIRE_LEASE_EXPIRED;
-    if (!ends || notice->token == 0) return false;
-    if (told->lease == notice->lease && told->endpoint == endpoint) return true;
-    *told = (struct lease_user){.lease = notice->lease & INT64_MAX, .endpoint = endpoint};
-    return false;
-}
-
-static void send_event(struct service *service, const struct machine_notice *notice) {
-    uint64_t endpoint = endpoint_for(service, notice);
-    if (notice->status == WIRE_WANTED)
-        core_count(service->core,
-                   endpoint != 0 ? CONSENSUS_COUNT_RECALLS : CONSENSUS_COUNT_RECALLS_UNSENT, 1);
-    if (endpoint == 0 ? notice->status != WIRE_OK : repeats_end_of_lease(service, notice, endpoint))
-        return;
+static void send_event_to(struct service *service, const struct machine_notice *notice,
+                          uint64_t endpoint) {
     const struct wire_event event = {.session = notice->session,
                                      .claim = notice->claim,
                                      .lease = notice->lease,
@@ -91,6 +76,47 @@ static void send_event(struct service *service, const struct machine_notice *not
                                      .status = notice->status,
                                      .index = machine_number(service->machine)};
     events_send(service, endpoint, &event);
+}
+
+// A lease can have 65,536 grants, and one event tells their holder that all have ended.
+static bool repeats_end_of_lease(struct service *service, const struct machine_notice *notice,
+                                 uint64_t endpoint) {
+    struct lease_user *told = service->told_of_end;
+    if (notice->status != WIRE_NO_LEASE && notice->status != WIRE_LEASE_EXPIRED) return false;
+    for (uint32_t i = 0; i < HOLDER_ADDRESSES; i++)
+        if (told[i].lease == notice->lease && told[i].endpoint == endpoint) return true;
+    memmove(told + 1, told, (HOLDER_ADDRESSES - 1) * sizeof *told);
+    *told = (struct lease_user){.lease = notice->lease & INT64_MAX, .endpoint = endpoint};
+    return false;
+}
+
+// The claim may be hours old, and its holder sends nothing about it. If the holder has moved since,
+// the renewals of its session say where, or those of the lease if it renews in another session.
+// Usually all three addresses are the same.
+static void send_loss(struct service *service, const struct machine_notice *notice) {
+    const struct lease_user *user = &service->lease_users[notice->lease_slot];
+    const uint64_t addresses[HOLDER_ADDRESSES] = {
+        endpoint_for(service, notice), renewers_find(service, notice->session),
+        user->lease == notice->lease ? user->endpoint : 0};
+    for (uint32_t i = 0; i < HOLDER_ADDRESSES; i++) {
+        bool is_new = addresses[i] != 0;
+        for (uint32_t k = 0; k < i; k++)
+            is_new &= !endpoint_is_same_client(addresses[k], addresses[i]);
+        if (is_new && !repeats_end_of_lease(service, notice, addresses[i]))
+            send_event_to(service, notice, addresses[i]);
+    }
+}
+
+static void send_event(struct service *service, const struct machine_notice *notice) {
+    if (notice->token != 0 && notice->status != WIRE_OK && notice->status != WIRE_WANTED) {
+        send_loss(service, notice);
+        return;
+    }
+    uint64_t endpoint = endpoint_for(service, notice);
+    if (notice->status == WIRE_WANTED)
+        core_count(service->core,
+                   endpoint != 0 ? CONSENSUS_COUNT_RECALLS : CONSENSUS_COUNT_RECALLS_UNSENT, 1);
+    if (endpoint != 0 || notice->status == WIRE_OK) send_event_to(service, notice, endpoint);
 }
 
 void service_on_notice(void *context, const struct machine_notice *notice) {

@@ -28,7 +28,8 @@ bool service_size_tables(struct service *service, const struct machine_limits *l
                                 limits->leases * sizeof *service->lease_users, false, error);
     if (block == NULL) return false;
     service->lease_users = block;
-    return subscribers_size_table(service, limits->sessions, error) &&
+    return renewers_size_table(service, limits->sessions, error) &&
+           subscribers_size_table(service, limits->sessions, error) &&
            events_size_table(service, limits->claims, error);
 }
 

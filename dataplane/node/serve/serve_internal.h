@@ -5,6 +5,7 @@
 //   status.c    answers about this node       report.c   the report for monitoring
 //   events.c    repeats events                waits.c    the locks that are waited for longest
 //   subscribers.c  clients that want to hear of the next leader
+//   renewers.c     where the holders of grants are now
 //
 // A *stamp* is no time: it is the number for a sender's identity, in a request's head.flags.
 #ifndef CONCLAVE_NODE_SERVE_INTERNAL_H
@@ -25,6 +26,18 @@ struct lease_user {       // the client that gets the events about a lease's gra
     uint64_t listens : 1; // the client has WIRE_ACQUIRE_LISTEN, and only such a client replaces it
     uint64_t endpoint;
 };
+
+#define RENEWERS_IN_SET 4u
+struct renewers {
+    struct renewer_set {
+        struct service_renewer {
+            uint64_t session, endpoint;
+        } all[RENEWERS_IN_SET];
+    } * sets;
+    uint32_t count;
+};
+
+#define HOLDER_ADDRESSES 3u // at which the holder of a grant may be
 
 struct service_subscriber {
     uint64_t endpoint;
@@ -113,7 +126,9 @@ struct service {
 
     struct waiter *waiters;         // by the slots of claims
     struct lease_user *lease_users; // by the slots of leases
-    struct lease_user told_of_end;  // the last client that was told that its lease has ended
+    // The last clients that were told that their lease has ended.
+    struct lease_user told_of_end[HOLDER_ADDRESSES];
+    struct renewers renewers;
     struct subscribers subscribers;
     struct service_events events;
     uint64_t notify_ns; // these two send nothing more before this time
@@ -157,6 +172,12 @@ void events_send(struct service *service, uint64_t endpoint, const struct wire_e
 void events_acknowledge(struct service *service, uint64_t endpoint,
                         const struct wire_request *request);
 void events_send_some(struct service *service); // that are due
+
+// ---- renewers.c
+
+bool renewers_size_table(struct service *service, uint32_t sessions, char error[256]);
+void renewers_note(struct service *service, uint64_t session, uint64_t endpoint);
+uint64_t renewers_find(const struct service *service, uint64_t session); // 0: not known
 
 // ---- apply.c and waits.c
 

@@ -39,11 +39,53 @@ static void a_holder_that_never_waited_hears_of_a_forced_release(void **state) {
     assert_one_event(WIRE_FORCED);
 }
 
+enum { MOVED = 10, SHARER }; // more addresses of clients
+
+static void renew_at(uint32_t who, uint64_t session) {
+    struct wire_request *request = one_say(who, WIRE_REQUEST, 0, sizeof *request);
+    *request = (struct wire_request){request->head, session, ++sequence, WIRE_OP_LEASE_KEEPALIVE,
+                                     .lease = lease};
+    one_run(3);
+    one_ack_all(term);
+    one_run(3);
+}
+
+// The node remembers the address of each claim that has waited.
+static void wait_for_c(void) {
+    const struct wire_request grant = {.op = WIRE_OP_LEASE_GRANT, .ttl_ms = 60000};
+    uint64_t first = run(other, grant, NULL);
+    (void)run(other, (struct wire_request){.op = WIRE_OP_LOCK_ACQUIRE, .lease = first}, "c");
+    (void)run(holder,
+              (struct wire_request){.op = WIRE_OP_LOCK_ACQUIRE, .lease = lease, .wait_ms = 9000},
+              "c");
+    (void)run(other, (struct wire_request){.op = WIRE_OP_LEASE_REVOKE, .lease = first}, NULL);
+}
+
+static void a_holder_that_has_moved_hears_of_a_loss_although_it_shares_its_lease(void **state) {
+    wait_for_c();
+    renew_at(MOVED, holder);
+    renew_at(SHARER, other);
+    (void)run(other, (struct wire_request){.op = WIRE_OP_FORCE_RELEASE}, "c");
+    assert_int_equal(one_count(MOVED, WIRE_EVENT), 1);
+    (void)run(other, (struct wire_request){.op = WIRE_OP_LEASE_REVOKE, .lease = lease}, NULL);
+    assert_true(one_count(MOVED, WIRE_EVENT) == 1 && one_count(SHARER, WIRE_EVENT) == 1);
+}
+
+static void a_holder_that_has_moved_may_renew_in_another_session(void **state) {
+    wait_for_c();
+    renew_at(ONE_CLIENT, holder);
+    renew_at(MOVED, open_session(9));
+    (void)run(other, (struct wire_request){.op = WIRE_OP_FORCE_RELEASE}, "c");
+    assert_int_equal(one_count(MOVED, WIRE_EVENT), 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, hold_two, close_node)
 SUITE(one_notice) {
     const struct CMUnitTest tests[] = {
         TEST(one_event_tells_of_a_revoked_lease),
         TEST(a_holder_that_never_waited_hears_of_a_forced_release),
+        TEST(a_holder_that_has_moved_hears_of_a_loss_although_it_shares_its_lease),
+        TEST(a_holder_that_has_moved_may_renew_in_another_session),
     };
     return cmocka_run_group_tests_name("one_notice", tests, NULL, NULL);
 }
