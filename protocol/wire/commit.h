@@ -262,6 +262,8 @@ static_assert(WIRE_STEPS_MAX * (24u + 40u + WIRE_VALUE_MAX) <= WIRE_RESULTS_MAX,
 // Operands, stored results, and the steps of an identity that may write nothing are *private*
 // uploads. Each counts as one key with its length. An identity has its quotas a second time for
 // them, but at least these amounts. One that may write nothing and has no quota has these amounts.
+// (15) A pinned value that its key no longer has counts like them, for the identity that pinned it
+// first. While an identity has used these amounts up, its commits that would pin a value get FULL.
 #define WIRE_PRIVATE_KEYS  256u
 #define WIRE_PRIVATE_BYTES (4u << 20)
 

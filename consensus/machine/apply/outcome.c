@@ -18,6 +18,26 @@ static uint32_t plan_get(const struct machine *m, const struct commit *commit, u
     return slot != 0 ? PADDED(head + key_at(m, slot)->value_length) : 0;
 }
 
+static bool gets_large_value(const struct machine *m, const struct commit *commit, uint32_t index) {
+    const struct key_change *change = actions_change_before(m, commit, index);
+    if (change != NULL) return change->op != WIRE_OP_DELETE && change->form & WIRE_FORM_LARGE;
+    uint32_t slot = find_key(m, m->commit->steps[index].step);
+    return slot != 0 && key_at(m, slot)->form & WIRE_FORM_LARGE;
+}
+
+// Returns 0, or the quota that pinned values have used up.
+static uint16_t check_pins(const struct machine *m, const struct commit *commit) {
+    uint16_t quota = upload_check_pins(m, commit->stamp);
+    bool changes = false, gets = false;
+    for (uint32_t i = commit->first; quota != 0 && i < commit->end; i++) {
+        if (m->commit->steps[i].step->kind == WIRE_ACTION_GET)
+            gets |= gets_large_value(m, commit, i);
+        else
+            changes = true;
+    }
+    return changes && gets ? quota : 0;
+}
+
 // Returns 0, or what is full.
 static uint16_t reserve(struct machine *m, const struct commit *commit, uint32_t bytes,
                         struct key_room *room) {
@@ -36,7 +56,7 @@ bool outcome_reserve(struct machine *m, const struct commit *commit, struct key_
     reply->blocking = commit->count;
     if (bytes > WIRE_RESULTS_MAX)
         reply->status = WIRE_TOO_LARGE;
-    else if ((reply->detail = reserve(m, commit, bytes, room)) != 0)
+    else if ((reply->detail = check_pins(m, commit) ?: reserve(m, commit, bytes, room)) != 0)
         reply->status = WIRE_FULL;
     return reply->status == WIRE_OK;
 }

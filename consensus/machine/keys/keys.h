@@ -113,7 +113,7 @@ static inline bool upload_has_records(const struct machine *m, uint32_t more) {
     return m->upload_records + more <= upload_records_max(m->head.agreed.pieces);
 }
 void upload_index(struct machine *m, uint32_t slot); // also of a part
-// For a private upload that has an owner, in addition to owner_charge_key().
+// For a private upload or a pinned value that has an owner, in addition to owner_charge_key().
 void upload_charge_private(struct machine *m, const struct key *head, int64_t sign);
 // `may_grow`: the disks have room for another part.
 void upload_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
@@ -132,6 +132,8 @@ query_fn upload_read_part;
 // `stamp` is the identity of the commit's sender.
 uint16_t upload_reserve_results(const struct machine *m, uint32_t stamp, uint32_t length,
                                 struct key_room *room);
+// Returns 0 if the entry's commit may pin values, or else the quota that is used up.
+uint16_t upload_check_pins(const struct machine *m, uint32_t stamp);
 uint64_t upload_store_results(struct machine *m, const uint8_t *results,
                               uint32_t length); // returns the id
 query_fn upload_read_results;
@@ -149,6 +151,8 @@ void retired_unindex(struct machine *m, uint32_t slot);
 void retired_promise(struct machine *m, const struct key *key, bool pins);
 void retired_drop_old_pins(struct machine *m, uint32_t slot); // while the upload is still bound
 void retired_unpin(struct machine *m, uint32_t slot);
+void retired_disown(struct machine *m,
+                    uint32_t slot);         // a pinned value no longer counts for anybody
 bool retired_free_first(struct machine *m); // completely. False: there is none
 
 // reserve.c

@@ -11,6 +11,10 @@
 // give way. They are *pinned*: such a value stays out of the list, and so counts as used, until the
 // last of its readers has finished or its deadline has come. The first part has the number of pins
 // in the place of a deadline, which all releases keep in a backup.
+//
+// A pinned value that its key no longer has counts for the identity that pinned it first, like a
+// private upload. Until then that identity's number is in the upper half of the number of pins.
+#include "machine/access/access.h"
 #include "machine/keys/keys.h"
 
 #define PIECES_MAX (WIRE_RETIRED_BYTES / WIRE_VALUE_MAX * text_pieces(WIRE_VALUE_MAX))
@@ -76,13 +80,14 @@ static uint32_t first_part(const struct machine *m, uint32_t slot) { // 0: it ha
     return upload_find(m, upload_name_of(key_at(m, slot)).id, 0);
 }
 
+// In the lower half. If there are none, both halves are 0.
 static uint64_t pins_of(const struct machine *m, uint32_t slot) {
     uint32_t part = first_part(m, slot);
     return part != 0 ? key_deadline(key_at(m, part)) : 0;
 }
 
 static void set_pins(struct machine *m, uint32_t slot, uint64_t pins) {
-    key_store_deadline(key_edit(m, first_part(m, slot)), pins);
+    key_store_deadline(key_edit(m, first_part(m, slot)), (uint32_t)pins != 0 ? pins : 0);
 }
 
 // The readers of a value whose promise has run out are gone.
@@ -97,11 +102,32 @@ static void set_role(struct machine *m, uint32_t slot, enum upload_role role) {
     head->created = role;
 }
 
+static void charge_reader(struct machine *m, uint32_t slot, uint32_t reader) {
+    if (reader < WIRE_OWNER_FIRST || owner_of_stamp(m, reader)->stamp == 0) return; // or removed
+    struct key *head = pool_edit(&m->pools[TABLE_KEY], slot);
+    head->owner = (uint16_t)wire_stamp_owner(reader);
+    head->form |= WIRE_FORM_LARGE;
+    owner_charge_key(m, head, 1);
+    upload_charge_private(m, head, 1);
+}
+
+void retired_disown(struct machine *m, uint32_t slot) {
+    if (!upload_is_pinned(key_at(m, slot)) || key_at(m, slot)->owner == 0) return;
+    struct key *head = pool_edit(&m->pools[TABLE_KEY], slot);
+    owner_charge_key(m, head, -1);
+    upload_charge_private(m, head, -1);
+    head->owner = 0;
+    head->form &= (uint8_t)~WIRE_FORM_LARGE;
+}
+
 void retired_add(struct machine *m, uint32_t slot) {
-    if (pins_of(m, slot) != 0) {
+    uint64_t pins = pins_of(m, slot);
+    if (pins != 0) {
         set_role(m, slot, UPLOAD_PINNED);
+        if (key_at(m, slot)->owner == 0) charge_reader(m, slot, (uint32_t)(pins >> 32));
         return;
     }
+    retired_disown(m, slot);
     if (m->retired.count == WIRE_RETIRED_MAX) unretire_earliest(m);
     set_role(m, slot, UPLOAD_RETIRED);
     (void)retired_index(m, slot);
@@ -115,7 +141,10 @@ void retired_promise(struct machine *m, const struct key *key, bool pins) {
     uint32_t slot = upload_find(m, key_large(m, key).upload, UPLOAD_HEAD);
     retired_drop_old_pins(m, slot);
     key_store_deadline(key_edit(m, slot), m->head.time_ns + WIRE_UPLOAD_IDLE_MS * MS_NS);
-    if (pins) set_pins(m, slot, pins_of(m, slot) + 1);
+    if (!pins) return;
+    uint64_t reader = machine_has(m, FEATURE_PIN_QUOTAS) ? m->owner : 0, before = pins_of(m, slot);
+    set_pins(m, slot,
+             (before >> 32 >= WIRE_OWNER_FIRST ? before : reader << 32 | (uint32_t)before) + 1);
 }
 
 void retired_unpin(struct machine *m, uint32_t slot) {

@@ -30,6 +30,11 @@ static enum wire_upload mode_of(const struct key *head) {
     return operand ? WIRE_UPLOAD_OPERAND : head->upload.kind;
 }
 
+// A pinned value only counts for its owner. It can have other readers.
+static bool is_foreign(const struct machine *m, const struct key *head) {
+    return access_is_foreign(m->owner, head->owner) && !upload_is_pinned(head);
+}
+
 // ---------------------------------------------------------------- records
 
 void upload_index(struct machine *m, uint32_t slot) {
@@ -38,7 +43,7 @@ void upload_index(struct machine *m, uint32_t slot) {
 }
 
 void upload_charge_private(struct machine *m, const struct key *head, int64_t sign) {
-    if (!upload_is_private(head) || head->owner == 0) return;
+    if (head->owner == 0 || !(upload_is_private(head) || upload_is_pinned(head))) return;
     m->owners[head->owner].private_keys += (uint64_t)sign;
     m->owners[head->owner].private_bytes += (uint64_t)(sign * key_bytes(head));
 }
@@ -121,6 +126,7 @@ void upload_end(struct machine *m, uint32_t slot) {
 
 void upload_free(struct machine *m, uint32_t slot, uint32_t *budget) {
     upload_end(m, slot);
+    retired_disown(m, slot);
     struct key *head = key_edit(m, slot);
     if (upload_is_retired(head)) retired_unindex(m, slot);
     for (; head->upload.present > 0 && *budget > 0; --*budget) {
@@ -278,7 +284,7 @@ void upload_run(struct machine *m, const struct wire_request *request, struct ma
     uint32_t slot = upload_find(m, request->upload, UPLOAD_HEAD);
     const struct key *head = slot != 0 ? key_at(m, slot) : NULL;
     decision_update_quotas(m);
-    if (head != NULL && access_is_foreign(m->owner, head->owner)) {
+    if (head != NULL && is_foreign(m, head)) {
         access_deny(reply, WIRE_DENIED_OWNER);
     } else if (request->mode == WIRE_UPLOAD_UNPIN) {
         if (head != NULL) retired_unpin(m, slot);
@@ -306,7 +312,7 @@ uint32_t upload_claim(struct machine *m, uint64_t id, enum wire_upload mode,
                       struct machine_reply *reply) {
     uint32_t slot = upload_find(m, id, UPLOAD_HEAD);
     const struct key *head = slot != 0 ? key_at(m, slot) : NULL;
-    if (head != NULL && access_is_foreign(m->owner, head->owner)) {
+    if (head != NULL && is_foreign(m, head)) {
         access_deny(reply, WIRE_DENIED_OWNER);
     } else if (head == NULL || head->upload.stage != UPLOAD_OPEN ||
                head->upload.present < wire_large_parts(head->length)) {
@@ -363,6 +369,11 @@ uint16_t upload_reserve_results(const struct machine *m, uint32_t stamp, uint32_
     if (room->pieces < pieces || !upload_has_records(m, room->records)) return WIRE_TABLE_PIECE;
     room->pieces -= pieces;
     return 0;
+}
+
+// One commit may go beyond the amounts, so that a worker with small quotas can take a large job.
+uint16_t upload_check_pins(const struct machine *m, uint32_t stamp) {
+    return machine_has(m, FEATURE_PIN_QUOTAS) ? check_private_quotas(m, stamp, 1) : 0;
 }
 
 uint64_t upload_store_results(struct machine *m, const uint8_t *results, uint32_t length) {

@@ -44,6 +44,9 @@ static bool head_is_valid(const struct machine *m, const struct key *head) {
     case UPLOAD_BOUND:
         return head->form == 0 && head->owner == 0 && upload->present == parts;
     case UPLOAD_ENDED:
+        if (upload_is_pinned(head) && head->owner != 0)
+            return machine_has(m, FEATURE_PIN_QUOTAS) &&
+                   head->form == (WIRE_FORM_LARGE | WIRE_FORM_EXPIRES);
         return head->form == WIRE_FORM_EXPIRES && head->owner == 0;
     default:
         return false;

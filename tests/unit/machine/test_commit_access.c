@@ -39,8 +39,10 @@ static struct client add_identity(const char *name, const char *rules, uint64_t 
     "\1\2r/"                                                                                       \
     "\3\2z\xff"
 
-static int set_up(void **state) {
-    lab = lab_open(&limits);
+static void open_with_pieces(uint32_t pieces) {
+    struct machine_limits room = limits;
+    room.pieces = pieces;
+    lab = lab_open(&room);
     lab_raise(lab, 0);
     admin = client_open_as(lab, WIRE_OWNER_ADMINISTRATOR);
     alice = add_identity("alice", ALICE, 0, 0);
@@ -48,6 +50,10 @@ static int set_up(void **state) {
                        "\3\2b/"
                        "\3\3a/b",
                        2, 5000);
+}
+
+static int set_up(void **state) {
+    open_with_pieces(limits.pieces);
     return 0;
 }
 
@@ -349,7 +355,7 @@ static void assert_used(const struct client *client, uint64_t keys, uint64_t byt
     assert_int_equal(owner->used[WIRE_QUOTA_KEYS], keys);
     assert_int_equal(owner->used[WIRE_QUOTA_BYTES], bytes);
     struct stream stream = stream_of(lab);
-    struct lab *restored = lab_restored(&limits, &stream);
+    struct lab *restored = lab_restored(&lab->limits, &stream);
     assert_equal_machines(lab, restored); // it counts the same
     stream_free(&stream);
     lab_close(restored);
@@ -448,6 +454,49 @@ static void private_uploads_leave_the_quota_to_a_note(void **state) {
     (void)upload_operand(lab, &bob, "a/b", (struct wire_large){0}, 6000);
     OK(client_do(lab, &bob, note));
     assert_used(&bob, 1, sizeof(struct upload_name) + 6000 + 1);
+}
+
+#define TAKE(client, name)                                                                         \
+    commit_in_mode(lab, client, WIRE_COMMIT_PINNED,                                                \
+                   STEPS_OF({WIRE_ACTION_GET, name}, {WIRE_ACTION_DELETE, name}))
+
+static void unpin_as(struct client *client, struct wire_large large) {
+    OK(client_do(lab, client,
+                 (struct ask){WIRE_OP_UPLOAD, WIRE_UPLOAD_UNPIN, .token = large.upload}));
+}
+
+static void a_pinned_value_counts_for_its_first_reader(void **state) {
+    struct wire_large job = put_large(lab, &alice, "a/b", 2000);
+    OK(commit_in_mode(lab, &bob, WIRE_COMMIT_PINNED,
+                      STEPS_OF({WIRE_ACTION_GET, "a/b"}, {WIRE_ACTION_DELETE, "b/x"})));
+    assert_used(&bob, 0, 0); // the key still has it
+    lab = lab_restarted(lab);
+    OK(TAKE(&alice, "a/b"));
+    lab = lab_restarted(lab);
+    assert_used(&alice, 0, 0);
+    unpin_as(&alice, job);
+    assert_used(&bob, 1, sizeof(struct upload_name) + 2000);
+    unpin_as(&bob, job);
+    assert_used(&bob, 0, 0);
+    lab = lab_restarted(lab);
+}
+
+static void pinned_values_cannot_fill_the_tables(void **state) {
+    lab_close(lab);
+    open_with_pieces(20000);
+    for (uint32_t i = 0; i <= WIRE_PRIVATE_KEYS; i++) {
+        (void)put_large(lab, &bob, "b/job", 1100);
+        if (i < WIRE_PRIVATE_KEYS) OK(TAKE(&bob, "b/job"));
+    }
+    struct machine_reply refusal = TAKE(&bob, "b/job");
+    assert_true(refusal.status == WIRE_FULL &&
+                refusal.detail == WIRE_TABLE_QUOTA + WIRE_QUOTA_KEYS);
+    OK(TAKE(&bob, "b/none"));
+    OK(commit_in_mode(lab, &bob, WIRE_COMMIT_PINNED, STEPS_OF({WIRE_ACTION_GET, "b/job"})));
+    lab_later(lab, WIRE_UPLOAD_IDLE_MS * MS);
+    for (uint32_t i = 0; i < WIRE_PRIVATE_KEYS; i++) (void)expire_keys(lab);
+    assert_used(&bob, 1, 5 + 1100);
+    OK(TAKE(&bob, "b/job"));
 }
 
 static void a_large_value_counts_with_its_whole_length(void **state) {
@@ -668,6 +717,8 @@ SUITE(machine_commit_access) {
         TEST(a_reader_has_long_commits_but_cannot_fill_the_tables),
         TEST(a_full_quota_allows_to_compare_and_replace_a_value),
         TEST(private_uploads_leave_the_quota_to_a_note),
+        TEST(a_pinned_value_counts_for_its_first_reader),
+        TEST(pinned_values_cannot_fill_the_tables),
         TEST(a_large_value_counts_with_its_whole_length),
         TEST(the_steps_of_a_long_commit_come_on_top_of_the_quotas),
     };
