@@ -56,6 +56,7 @@
 #include "../../client/engine/requests/send.c"
 #include "../../client/engine/requests/session.c"
 #include "../../client/engine/requests/subscription.c"
+#include "../../client/engine/transfers/cleanup.c"
 #include "../../client/engine/transfers/commit.c"
 #include "../../client/engine/transfers/emulate.c"
 #include "../../client/engine/transfers/fetch.c"

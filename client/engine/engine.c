@@ -44,6 +44,14 @@ static bool renews(const struct engine_requests *requests, uint64_t lease) {
            0;
 }
 
+static void on_commit_abandoned(struct engine_requests *requests, const struct wire_request *wire) {
+    cleanup_await_commit(&engine_of(requests)->transfers, wire);
+}
+
+static void on_late_commit(struct engine_requests *requests, const struct wire_reply *reply) {
+    cleanup_take_reply(&engine_of(requests)->transfers, reply);
+}
+
 static const struct requests_hooks hooks = {
     .leader_changed = on_leader_changed,
     .cluster_replaced = on_cluster_replaced,
@@ -53,6 +61,8 @@ static const struct requests_hooks hooks = {
     .feed_ended = feed_ended,
     .holds_back = holds_back,
     .renews = renews,
+    .commit_abandoned = on_commit_abandoned,
+    .late_commit = on_late_commit,
     .watch_opened_ago_ns = watch_opened_ago_ns,
 };
 

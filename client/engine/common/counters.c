@@ -97,6 +97,7 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_RENEWALS_WITHHELD] = "renewals_withheld",
     [ENGINE_COUNT_STANDBY_RENEWALS] = "standby_renewals",
     [ENGINE_COUNT_STANDBY_FAILURES] = "standby_failures",
+    [ENGINE_COUNT_SOCKETS_REPLACED] = "sockets_replaced",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

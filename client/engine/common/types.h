@@ -351,7 +351,7 @@ enum engine_counter {
     ENGINE_COUNT_FEED_GAPS,           // frames of a watch that were lost, or came out of order
     ENGINE_COUNT_COMMITS_REPEATED,    // because they had overtaken a part of their upload
     ENGINE_COUNT_UPLOADS_REPEATED,    // commits that began again, because a part was missing
-    ENGINE_COUNT_UPLOADS_DROPPED,     // after a refusal
+    ENGINE_COUNT_UPLOADS_DROPPED,     // after a refusal, or results that nobody waits for
     ENGINE_COUNT_WANTED,              // grants that another client has wanted
     ENGINE_COUNT_WANTED_SEARCHES,     // renewals that showed other recalled grants than the events
     ENGINE_COUNT_KEPT_REUSED,         // acquires that needed no packet
@@ -382,6 +382,7 @@ enum engine_counter {
     ENGINE_COUNT_RENEWALS_WITHHELD,     // by the watchdog
     ENGINE_COUNT_STANDBY_RENEWALS,      // sent by the deputy, while nobody drove the engine
     ENGINE_COUNT_STANDBY_FAILURES,      // of these, or of opening the deputy
+    ENGINE_COUNT_SOCKETS_REPLACED,      // always 0 here: the transport counts them
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

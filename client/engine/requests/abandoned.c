@@ -8,6 +8,9 @@
 // Until the answer comes, new changes of data wait. Those that were sent after the abandoned one
 // keep their results to themselves. So once the caller has the result of a change, no earlier one
 // that it has given up can take effect any more.
+//
+// Releases, revocations and conversions down wait too. The next holder acts as soon as they are
+// executed, so for them it would not be enough to keep the result back.
 #include "private.h"
 
 // Acquires are settled (locks/orphan.c), and unused leases and uploads expire.
@@ -15,6 +18,16 @@ bool call_changes_data(uint16_t op) {
     const struct wire_operation *operation = wire_operation(op);
     return wire_op_is_logged(op) && operation->call == WIRE_PLAIN_CALL &&
            operation->urgency == WIRE_ORDINARY && op != WIRE_OP_LEASE_GRANT && op != WIRE_OP_UPLOAD;
+}
+
+static bool call_gives_back(uint16_t op) {
+    return op == WIRE_OP_RELEASE || op == WIRE_OP_LEASE_REVOKE || op == WIRE_OP_CONVERT_DOWN;
+}
+
+bool abandoned_holds_back(struct engine_requests *requests, struct engine_request *request) {
+    if (!call_changes_data(request->wire.op) && !call_gives_back(request->wire.op)) return false;
+    list_append(&requests->abandoned.waiting, &request->queue);
+    return true;
 }
 
 void abandoned_add(struct engine_requests *requests, uint64_t session_id, uint64_t sequence) {
@@ -42,6 +55,8 @@ void abandoned_note_request(struct engine_requests *requests,
     requests->abandoned.order = min_u64(requests->abandoned.order, request->order);
     session->abandoned_data = max_u64(session->abandoned_data, request->wire.sequence);
     abandoned_add(requests, session->id, request->wire.sequence);
+    if (request->wire.op == WIRE_OP_COMMIT)
+        requests->hooks->commit_abandoned(requests, &request->wire);
 }
 
 void abandoned_hold_result(struct engine_requests *requests, struct engine_request *request,
@@ -95,9 +110,19 @@ OUT_OF_LINE void abandoned_note_reply(struct engine_requests *requests,
 
 // ---------------------------------------------------------------- skipping
 
+// Nobody would release the lock again.
+static bool release_must_go_on(const struct engine_request *request) {
+    return request->wire.op == WIRE_OP_RELEASE && !request->is_cleanup &&
+           (request->done == NULL || request->persists);
+}
+
 // The cluster would refuse them for the same reason.
 static void refuse_waiting(struct engine_requests *requests, const struct engine_result *refusal) {
     EACH(engine_request, request, &requests->abandoned.waiting, queue) {
+        if (release_must_go_on(request)) { // new credentials may let it through
+            request_sleep(requests, request, requests->abandoned.next_ns);
+            continue;
+        }
         struct engine_result result;
         request_describe(request, &result);
         result.status = refusal->status;
@@ -142,12 +167,23 @@ static void time_out_held(struct engine_requests *requests) {
     }
 }
 
+static bool release_waits(const struct engine_abandoned *abandoned) {
+    EACH(engine_request, request, &abandoned->waiting, queue) {
+        if (call_gives_back(request->wire.op)) return true;
+    }
+    return false;
+}
+
+// A skip waits for older changes. One of these may wait for the very cache that a release ends.
 void abandoned_start_skips(struct engine_requests *requests) {
     struct engine_abandoned *abandoned = &requests->abandoned;
     if (requests_is_due(requests, abandoned->deadline_ns)) time_out_held(requests);
     if (!abandoned->waiting.first && !requests_is_due(requests, abandoned->next_ns)) return;
     EACH(engine_session, session, &abandoned->sessions, abandoned_link) {
-        if (!session->is_skipping && session_can_skip(session, session->abandoned))
+        if (session->is_skipping) continue;
+        if (session_can_skip(session, session->abandoned))
             start_skip(requests, session);
+        else if (release_waits(abandoned))
+            session_hurry_skip(requests, session);
     }
 }

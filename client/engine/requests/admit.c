@@ -102,10 +102,8 @@ static bool admit_change(struct engine_requests *requests, struct engine_request
                          bool acquires) {
     if (acquires && requests->unsettled > 0 && requests->hooks->holds_back(requests, request))
         return true; // the hook has queued the request
-    if (abandoned_precedes(requests, request)) {
-        list_append(&requests->abandoned.waiting, &request->queue);
+    if (requests->abandoned.order < request->order && abandoned_holds_back(requests, request))
         return true;
-    }
     struct engine_request *release = acquires ? find_earlier_release(requests, request) : NULL;
     if (!release) return session_admit(requests, request);
     request_follow(request, release);

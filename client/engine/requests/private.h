@@ -16,6 +16,8 @@ static inline bool abandoned_precedes(const struct engine_requests *requests,
                                       const struct engine_request *request) {
     return requests->abandoned.order < request->order && call_changes_data(request->wire.op);
 }
+// True: a change that is to be sent for the first time waits for a skip, and is in a queue now.
+bool abandoned_holds_back(struct engine_requests *requests, struct engine_request *request);
 // Takes the final reply to a request whose session has abandoned changes.
 void abandoned_note_reply(struct engine_requests *requests, const struct engine_request *request,
                           const struct wire_reply *reply);
@@ -262,6 +264,8 @@ struct engine_session *session_with_id(const struct engine_requests *requests, u
 // Opens the request with a sequence number that moves the window past `sequence`. That is possible
 // once no open request would fall out of the window, too.
 bool session_can_skip(const struct engine_session *session, uint64_t sequence);
+// Gives up a change that is in the way of a skip because it waits for caches.
+void session_hurry_skip(struct engine_requests *requests, struct engine_session *session);
 void session_skip(struct engine_requests *requests, struct engine_session *session,
                   uint64_t sequence, struct engine_request *request);
 // Takes the request out of its session, which it must have.

@@ -65,6 +65,9 @@ struct requests_hooks { // what the parts above must hear, or must be asked
     // that, and is in another queue now.
     bool (*holds_back)(struct engine_requests *requests, struct engine_request *acquire);
     bool (*renews)(const struct engine_requests *requests, uint64_t lease); // and it is alive
+    // A commit that was sent is given up. A reply to a commit has found no open request.
+    void (*commit_abandoned)(struct engine_requests *requests, const struct wire_request *commit);
+    void (*late_commit)(struct engine_requests *requests, const struct wire_reply *reply);
     uint64_t (*watch_opened_ago_ns)(const void *watch); // the question's context
 };
 

@@ -279,6 +279,11 @@ bool session_can_skip(const struct engine_session *session, uint64_t sequence) {
     return sequence_past(session, sequence) - oldest < WIRE_SESSION_WINDOW;
 }
 
+void session_hurry_skip(struct engine_requests *requests, struct engine_session *session) {
+    struct engine_request *oldest = take_oldest(requests, session, &(uint32_t){session->open});
+    if (oldest->meets_caches) displace(requests, oldest);
+}
+
 void session_skip(struct engine_requests *requests, struct engine_session *session,
                   uint64_t sequence, struct engine_request *request) {
     assert(sequence <= session->sequence && session_can_skip(session, sequence));

@@ -145,11 +145,17 @@ static bool read_again(struct key_task *task) {
     return true;
 }
 
+static void give_up_value(struct key_task *task, uint64_t upload) {
+    if (task->transaction.kept_until_ns != 0 && !task_belongs_to_parent(task))
+        cleanup_pin(task->transfers, upload);
+}
+
 static void on_value(void *context, const struct engine_result *answer) {
     struct key_task *task = context;
     struct task_transaction *txn = &task->transaction;
     struct step_note *note = &txn->notes[txn->cursor++];
     if (answer->status != WIRE_OK) note->value = NULL;
+    if (answer->status == WIRE_CANCELLED) give_up_value(task, txn->fetched);
     if (answer->status == WIRE_NOT_FOUND && read_again(task)) return;
     if (answer->status == ENGINE_TIMEOUT) txn->cursor = txn->end; // each would wait as long
     read_values(task);
@@ -167,6 +173,7 @@ static enum wire_status_code fetch_value(struct key_task *task, struct wire_larg
     status = (only_gets(txn) ? fetch_start : fetch_pinned_start)(
         task->transfers, get->name, (uint32_t)get->name_length, large, value, order);
     if (status != WIRE_OK) return status;
+    txn->fetched = large.upload;
     txn->notes[txn->cursor].value = value;
     txn->notes[txn->cursor].value_length = large.length;
     return WIRE_OK;
@@ -178,16 +185,25 @@ static void read_values(struct key_task *task) {
         const struct conclave_step *step = &txn->steps[txn->cursor];
         struct wire_large large = {0};
         struct conclave_txn_result result = decode(txn, step->kind, &txn->results_at, &large);
-        if (result.status == CONCLAVE_TOO_LARGE && fetch_value(task, large) == WIRE_OK) return;
+        if (result.status != CONCLAVE_TOO_LARGE) continue;
+        if (fetch_value(task, large) == WIRE_OK) return;
+        give_up_value(task, large.upload);
     }
     transaction_end(task, WIRE_OK);
 }
 
 // ---------------------------------------------------------------- the answer
 
+static void give_up_results(struct key_task *task, uint64_t upload, uint32_t length) {
+    if (!task_belongs_to_parent(task))
+        cleanup_results(task->transfers, (struct wire_outcome){.length = length, .upload = upload});
+}
+
 static void on_stored_results(void *context, const struct engine_result *answer) {
     struct key_task *task = context;
-    if (answer->status != WIRE_OK) task->transaction.results_length = 0;
+    struct task_transaction *txn = &task->transaction;
+    if (answer->status == WIRE_CANCELLED) give_up_results(task, txn->fetched, txn->results_length);
+    if (answer->status != WIRE_OK) txn->results_length = 0;
     read_values(task);
 }
 
@@ -202,6 +218,7 @@ static enum wire_status_code fetch_results(struct key_task *task, struct wire_ou
         fetch_pinned_start(task->transfers, "", 0,
                            (struct wire_large){outcome.upload, outcome.length}, results, order);
     if (status != WIRE_OK) return status;
+    txn->fetched = outcome.upload;
     txn->results = results;
     txn->results_length = outcome.length;
     return WIRE_OK;
@@ -230,7 +247,11 @@ void outcome_take(struct key_task *task, const struct engine_result *answer) {
     txn->results = task->answer;
     txn->results_length = answer->value_length - head;
     txn->results_at = 0;
+    txn->kept_until_ns =
+        only_gets(txn) ? 0 : task->transfers->requests->now_ns + WIRE_UPLOAD_IDLE_MS * MS_NS;
     if (txn->results_length > 0)
         memcpy(task->answer, (const uint8_t *)answer->value + head, txn->results_length);
-    if (outcome.upload == 0 || fetch_results(task, outcome) != WIRE_OK) read_values(task);
+    if (outcome.upload != 0 && fetch_results(task, outcome) == WIRE_OK) return;
+    if (outcome.upload != 0) give_up_results(task, outcome.upload, outcome.length);
+    read_values(task);
 }

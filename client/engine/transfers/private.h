@@ -24,6 +24,7 @@ struct transfer { // the beginning of a block. The rest belongs to the transfer'
     struct list slots;            // the transfer's open requests
     uint64_t order;               // rises with each request or transfer that is started
     uint64_t deadline_ns;
+    uint64_t kept_until_ns; // as in struct transfer_parameters
     engine_done_fn done;
     void *context;
     bool times_each_request; // as in struct transfer_parameters
@@ -38,6 +39,10 @@ void *transfer_create(struct engine_transfers *transfers, const struct transfer_
                       size_t bytes, struct transfer_parameters order);
 // Sets the transfer's result, with the numbers of this answer.
 void transfer_decide(struct transfer *transfer, const struct engine_result *answer);
+
+// ---- cleanup.c
+void cleanup_place(struct engine_transfers *transfers, struct layout *layout);
+void cleanup_drop_all(struct engine_transfers *transfers); // leaves the rest to the cluster
 
 // ---- steps.c: encodes the steps of a commit as the protocol has them (commit.h)
 struct steps {

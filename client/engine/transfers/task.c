@@ -76,19 +76,20 @@ enum wire_status_code task_started(struct key_task *task, enum wire_status_code 
 
 // ---------------------------------------------------------------- requests
 
-static bool belongs_to_parent(const struct key_task *task) {
+bool task_belongs_to_parent(const struct key_task *task) {
     return task->changes_keys && task->forks != task->transfers->forks;
 }
 
 static enum wire_status_code may_go_on(const struct key_task *task) {
     if (task->transfers->requests->closed) return ENGINE_CLOSED;
-    if (belongs_to_parent(task)) return WIRE_UNKNOWN;
+    if (task_belongs_to_parent(task)) return WIRE_UNKNOWN;
     return task->given_up ? WIRE_CANCELLED : WIRE_OK;
 }
 
 enum wire_status_code task_order_results(struct key_task *task, engine_done_fn done,
                                          struct transfer_parameters *order) {
-    *order = (struct transfer_parameters){done, task, .times_each_request = true};
+    *order = (struct transfer_parameters){done, task, .times_each_request = true,
+                                          .kept_until_ns = task->transaction.kept_until_ns};
     return may_go_on(task);
 }
 
@@ -129,7 +130,7 @@ void task_finish(struct key_task *task, enum wire_status_code status) {
     char name[WIRE_NAME_MAX + 1];
     if (result.name) result.name = memcpy(name, result.name, strlen(result.name) + 1);
     if (status == ENGINE_SYSTEM) result.reason = "There is not enough memory for the value.";
-    if (belongs_to_parent(task))
+    if (task_belongs_to_parent(task))
         result = (struct conclave_result){.status = CONCLAVE_UNKNOWN, .step = CONCLAVE_NO_STEP};
     if (task->on_end) task->on_end(task, (enum wire_status_code)result.status);
     task->done(task->context, &result, task->detail);

@@ -72,6 +72,8 @@ struct task_transaction {
     uint32_t first, end;    // the actions that were executed
     const uint8_t *results; // as the cluster has sent them
     uint32_t results_length, results_at;
+    uint64_t fetched;       // the upload of the results or of the value that is being fetched
+    uint64_t kept_until_ns; // by the cluster. 0: the branch only reads, so the caller can repeat it
 };
 
 // Room for the copy of all that fits into one request.
@@ -122,9 +124,10 @@ static inline void task_note(const struct key_task *task, enum engine_counter co
 enum wire_status_code task_prepare_transfer(struct key_task *task, engine_done_fn done,
                                             struct transfer_parameters *order);
 // The same for reading the results of a transaction that has run. A timeout would lose them, so the
-// timeout counts from the latest part.
+// timeout counts from the latest part, and does not end while the cluster keeps them.
 enum wire_status_code task_order_results(struct key_task *task, engine_done_fn done,
                                          struct transfer_parameters *order);
+bool task_belongs_to_parent(const struct key_task *task); // of this process, after fork()
 enum wire_status_code task_ask(struct key_task *task, struct engine_call call, engine_done_fn done);
 void task_take_numbers(struct key_task *task, const struct engine_result *answer); // to its result
 // Reports task->result. The task's memory belongs to the caller again.

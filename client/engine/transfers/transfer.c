@@ -22,6 +22,7 @@ void transfers_place(struct engine_transfers *transfers, struct layout *layout,
     transfers->requests = requests;
     transfers->window = WINDOW_FIRST;
     transfers->slots = layout_array(layout, count, sizeof *transfers->slots);
+    cleanup_place(transfers, layout);
     while (transfers->slots && count-- > 0)
         list_append(&transfers->free_slots, &transfers->slots[count].link);
 }
@@ -39,6 +40,8 @@ static void insert_by_deadline(struct engine_transfers *transfers, struct transf
 static void restart_timeout(struct engine_transfers *transfers, struct transfer *transfer) {
     const struct engine_requests *requests = transfers->requests;
     transfer->deadline_ns = time_add(requests->now_ns, requests->options.timeout_ns);
+    if (!transfer->decided)
+        transfer->deadline_ns = max_u64(transfer->deadline_ns, transfer->kept_until_ns);
     list_remove(&transfer->by_deadline);
     insert_by_deadline(transfers, transfer);
 }
@@ -58,6 +61,7 @@ void *transfer_create(struct engine_transfers *transfers, const struct transfer_
         order.deadline_ns != 0
             ? order.deadline_ns
             : time_add(transfers->requests->now_ns, transfers->requests->options.timeout_ns);
+    transfer->kept_until_ns = order.kept_until_ns;
     transfer->times_each_request = order.times_each_request;
     transfer->done = order.done;
     transfer->context = order.context;
@@ -145,6 +149,7 @@ void transfer_tick(struct engine_transfers *transfers) {
 
 void transfer_close_all(struct engine_transfers *transfers) {
     while (next_due(transfers)) stop_transfer(transfers, next_due(transfers), ENGINE_CLOSED);
+    cleanup_drop_all(transfers);
 }
 
 void transfer_give_up(struct engine_transfers *transfers, const void *context) {
@@ -167,6 +172,7 @@ void transfer_leave_changes_to_parent(struct engine_transfers *transfers) {
         if (all->first != &transfer->by_deadline)
             list_insert(all, &transfer->by_deadline, all->first);
     }
+    cleanup_drop_all(transfers);
 }
 
 // ---------------------------------------------------------------- requests

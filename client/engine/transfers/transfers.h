@@ -4,6 +4,7 @@
 //   commit.c    commits and their uploads
 //   steps.c     the steps of a commit
 //   fetch.c     reading a large value, or long results
+//   cleanup.c   frees the values and results that nobody will read
 //   task.h      gets, lists and transactions, which are made of requests and transfers
 #ifndef CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
 #define CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
@@ -12,11 +13,21 @@
 
 #define TRANSFER_SLOTS_MIN 8u
 #define TRANSFER_SLOTS_MAX 512u
+#define CLEANUPS_AT_ONCE   8u
 
 struct engine_slot {       // for one request of a transfer
     struct list_link link; // in its transfer, or in engine_transfers.free_slots
     struct engine_request *request;
     uint32_t label; // tells the transfer which of its requests is answered
+};
+
+struct engine_cleanups {
+    struct list waiting, running;
+    struct abandoned_commit {
+        uint64_t session, sequence;
+    } * commits; // a ring of the newest ones that may have pinned values
+    uint64_t noted;
+    uint32_t capacity;
 };
 
 struct engine_transfers {
@@ -30,6 +41,7 @@ struct engine_transfers {
     uint32_t window;         // so many slots may be in use
     uint64_t shortest_ns[2]; // of the answers, by wire_op_is_logged(). 0: none yet
     uint32_t forks;          // how often the engine has become that of a child process
+    struct engine_cleanups cleanups;
 };
 
 struct transfer_parameters { // the callback and the deadline of a new transfer
@@ -37,13 +49,15 @@ struct transfer_parameters { // the callback and the deadline of a new transfer
     void *context;
     uint64_t deadline_ns;    // in the future. 0: after engine_options.timeout_ns
     bool times_each_request; // that timeout runs only while its requests get no answer
+    uint64_t kept_until_ns;  // ... and does not end before this time, unless the result is known
 };
 
 static inline uint32_t transfer_slots(const struct engine_options *options) {
     return min_u32(max_u32(options->operations / 2, TRANSFER_SLOTS_MIN), TRANSFER_SLOTS_MAX);
 }
 static inline struct requests_room transfers_room(const struct engine_options *options) {
-    return (struct requests_room){transfer_slots(options), transfer_slots(options)};
+    return (struct requests_room){transfer_slots(options) + CLEANUPS_AT_ONCE,
+                                  transfer_slots(options)};
 }
 static inline bool transfers_are_ready(const struct engine_transfers *transfers) {
     return transfers->ready[false].first || transfers->ready[true].first;
@@ -74,5 +88,12 @@ enum wire_status_code fetch_pinned_start(struct engine_transfers *transfers, con
                                          void *buffer, struct transfer_parameters order);
 // Gives up the transfer, or the single request, that has this context.
 void transfer_give_up(struct engine_transfers *transfers, const void *context);
+
+// Nobody will fetch this pinned value, or these stored results and the values that they name.
+void cleanup_pin(struct engine_transfers *transfers, uint64_t upload);
+void cleanup_results(struct engine_transfers *transfers, struct wire_outcome outcome);
+// The same for a commit that was given up, if its reply still comes.
+void cleanup_await_commit(struct engine_transfers *transfers, const struct wire_request *commit);
+void cleanup_take_reply(struct engine_transfers *transfers, const struct wire_reply *reply);
 
 #endif

@@ -27,6 +27,11 @@ static void note_old(struct harness *harness, uint32_t node, const struct wire_r
 
 static bool before(struct fake_cluster *fake, uint32_t node, const struct wire_request *request,
                    struct wire_reply *reply) {
+    if (request->op == WIRE_OP_DELETE) { // its key is always cached
+        reply->status = WIRE_BUSY;
+        reply->detail = WIRE_BUSY_CACHED;
+        return true;
+    }
     if (request->op != WIRE_OP_LEASE_KEEPALIVE) return false;
     if (old.ignores_skips) reply->sequence = UINT64_MAX; // the engine drops this reply
     reply->status = old.skip_refusal;
@@ -253,6 +258,74 @@ static void a_grant_under_a_forgotten_lease_needs_no_skip(void **state) {
     assert_int_equal(h->fake.by_op[WIRE_OP_RELEASE], 1);
 }
 
+static bool is_held(uint64_t lease) {
+    return h->fake.by_op[WIRE_OP_RELEASE] + h->fake.by_op[WIRE_OP_CONVERT_DOWN] == 0 &&
+           fake_lease_is_alive(&h->fake, lease, h->now_ns);
+}
+
+static void start_giving_back(uint16_t op, uint64_t lease, uint64_t token, struct outcome *out) {
+    start(op == WIRE_OP_LEASE_REVOKE ? (struct engine_call){op, .lease = lease}
+                                     : (struct engine_call){op, .name = "a", .name_length = 1,
+                                                            .lease = lease, .token = token},
+          out);
+}
+
+// The next holder would act at once, and the delayed change could undo what it has done.
+static void nothing_is_given_back_before_the_skip(void **state) {
+    const uint16_t ops[] = {WIRE_OP_RELEASE, WIRE_OP_CONVERT_DOWN, WIRE_OP_LEASE_REVOKE};
+    for (uint32_t i = 0; i < sizeof ops / sizeof *ops; i++) {
+        struct outcome first, acquire, end;
+        close_harness(state);
+        open_harness(state);
+        uint64_t lease = harness_keep(h, 60000);
+        start_acquire("a", lease, NULL, &acquire);
+        assert_int_equal(await(&acquire), WIRE_OK);
+        send_old_in_vain(&first);
+        old.ignores_skips = true;
+        engine_give_up_call(h->engine, &first);
+        start_giving_back(ops[i], lease, acquire.result.token, &end);
+        harness_run(h, 300 * MS);
+        assert_true(is_held(lease));
+        old.ignores_skips = false;
+        assert_int_equal(await(&end), WIRE_OK);
+        assert_true(!is_held(lease) && deliver_old() == 0);
+    }
+}
+
+static void a_release_that_nobody_waits_for_outlasts_a_refused_skip(void **state) {
+    struct outcome first, acquire, end;
+    uint64_t lease = harness_keep(h, 60000);
+    start_acquire("a", lease, NULL, &acquire);
+    assert_int_equal(await(&acquire), WIRE_OK);
+    send_old_in_vain(&first);
+    old.ignores_skips = true;
+    engine_give_up_call(h->engine, &first);
+    start_giving_back(WIRE_OP_RELEASE, lease, acquire.result.token, &end);
+    assert_int_equal(await(&end), WIRE_UNKNOWN);
+    old.ignores_skips = false;
+    old.skip_refusal = WIRE_UNAUTHENTICATED;
+    harness_run(h, 3 * SECOND);
+    assert_true(is_held(lease));
+    old.skip_refusal = 0;
+    harness_run(h, 3 * SECOND);
+    assert_false(is_held(lease));
+}
+
+static void a_change_that_waits_for_a_cache_does_not_block_its_release(void **state) {
+    struct outcome first, acquire, blocked, end;
+    uint64_t lease = harness_keep(h, 60000);
+    start_acquire("a", lease, NULL, &acquire);
+    assert_int_equal(await(&acquire), WIRE_OK);
+    start((struct engine_call){WIRE_OP_DELETE, .name = "c", .name_length = 1}, &blocked);
+    harness_run(h, 10 * MS);
+    send_old_in_vain(&first);
+    engine_give_up_call(h->engine, &first);
+    uint64_t began_ns = h->now_ns;
+    start_giving_back(WIRE_OP_RELEASE, lease, acquire.result.token, &end);
+    assert_int_equal(await(&end), WIRE_OK);
+    assert_true(end.when_ns - began_ns < 100 * MS && blocked.result.status == WIRE_UNKNOWN);
+}
+
 // The skip for a high number is sent again in the next session, where it skips nothing.
 static void a_skip_counts_only_for_its_own_session(void **state) {
     struct outcome first, second;
@@ -313,6 +386,9 @@ SUITE(client_abandoned) {
         TEST(a_change_in_a_further_session_is_skipped_too),
         TEST(acquires_that_are_given_up_hold_back_no_change),
         TEST(a_grant_under_a_forgotten_lease_needs_no_skip),
+        TEST(nothing_is_given_back_before_the_skip),
+        TEST(a_release_that_nobody_waits_for_outlasts_a_refused_skip),
+        TEST(a_change_that_waits_for_a_cache_does_not_block_its_release),
         TEST(a_skip_counts_only_for_its_own_session),
         TEST(a_lost_session_needs_no_skip),
         TEST(a_refused_client_learns_that_at_once),

@@ -145,7 +145,7 @@ static uint16_t start(const struct conclave_step *steps, size_t count, bool is_s
 static uint16_t await(uint16_t started) {
     if (started != WIRE_OK) return started;
     assert_false(told.done);
-    assert_true(harness_until(h, &told.done, 30 * SECOND));
+    assert_true(harness_until(h, &told.done, 70 * SECOND));
     return (uint16_t)told.result.status;
 }
 
@@ -428,6 +428,75 @@ static void the_timeout_does_not_cost_a_transaction_its_results(void **state) {
     assert_true(told.has_value && counted(ENGINE_COUNT_RESULTS_LOST) == 0);
 }
 
+static void a_removed_value_is_fetched_for_as_long_as_it_is_pinned(void **state) {
+    for (uint32_t late = 0; late < 2; late++) {
+        assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+        world.stalled_op = WIRE_OP_READ_PART;
+        assert_int_equal(start(STEPS(STEP(DO_GET, "k"), STEP(DO_DELETE, "k")), false), WIRE_OK);
+        harness_run(h, (WIRE_UPLOAD_IDLE_MS - 2000) * MS);
+        assert_false(told.done);
+        harness_run(h, late * 3 * SECOND);
+        world.stalled_op = 0;
+        harness_run(h, 1500 * MS);
+        assert_true(told.done && told.result.status == CONCLAVE_OK && told.has_value);
+        assert_int_equal(counted(ENGINE_COUNT_RESULTS_LOST), late);
+    }
+}
+
+// The transaction takes the large values "a" and "b". With `longer`, its results are stored.
+static void start_taking(bool longer) {
+    assert_int_equal(write_one(STEPS(PUT("a", LARGE))), WIRE_OK);
+    assert_int_equal(write_one(STEPS(PUT("b", LARGE))), WIRE_OK);
+    assert_int_equal(write_one(STEPS(PUT("c", longer ? 1000 : 1))), WIRE_OK);
+    h->fake.by_op[WIRE_OP_UPLOAD] = 0;
+    assert_int_equal(start(STEPS(STEP(DO_GET, "a"), STEP(DO_GET, "c"), STEP(DO_GET, "b"),
+                                 STEP(DO_DELETE, "a"), STEP(DO_DELETE, "b")),
+                           false),
+                     WIRE_OK);
+}
+
+static void give_up_now(void) {
+    engine_give_up_task((void *)told.memory);
+}
+
+static void a_cancelled_transaction_ends_each_of_its_pins_once(void **state) {
+    const uint16_t moments[] = {WIRE_OP_COMMIT, WIRE_OP_READ_RESULTS, WIRE_OP_READ_PART};
+    for (uint32_t i = 0; i < 6; i++) {
+        bool longer = i % 2;
+        if (moments[i / 2] == WIRE_OP_READ_RESULTS && !longer) continue;
+        reopen(1, ROOMY);
+        start_taking(longer);
+        at(moments[i / 2], give_up_now);
+        harness_run(h, SECOND);
+        assert_true(told.done && world.trigger_op == 0);
+        assert_int_equal(h->fake.by_op[WIRE_OP_UPLOAD], 2 + longer);
+        struct wire_fill fills[WIRE_FILLS];
+        machine_fills(h->fake.machine, fills);
+        assert_in_range(fills[WIRE_FILL_PIECES].used, 0, LARGE / 60 - 1); // neither "a" nor "b"
+        assert_int_equal(world.blocks, 0);
+    }
+}
+
+// It would end the pin of another reader.
+static void a_cancelled_transaction_that_only_reads_unpins_nothing(void **state) {
+    assert_int_equal(write_one(STEPS(PUT("k", LARGE))), WIRE_OK);
+    h->fake.by_op[WIRE_OP_UPLOAD] = 0;
+    for (uint32_t i = 0; i < 2; i++) {
+        assert_int_equal(start(STEPS(STEP(DO_GET, "k"), STEP(DO_GET, "j")), false), WIRE_OK);
+        at(i == 0 ? WIRE_OP_COMMIT : WIRE_OP_READ_PART, give_up_now);
+        harness_run(h, SECOND);
+        assert_true(told.done && h->fake.by_op[WIRE_OP_UPLOAD] == 0);
+    }
+}
+
+static void closing_frees_what_waits_to_be_unpinned(void **state) {
+    start_taking(false);
+    world.stalled_op = WIRE_OP_UPLOAD;
+    at(WIRE_OP_READ_PART, give_up_now);
+    harness_run(h, SECOND);
+    assert_int_equal(world.blocks, 2); // close_harness() checks that they are freed
+}
+
 static void a_conflict_never_names_the_wanted_version(void **state) {
     change_k();
     at(WIRE_OP_GET, change_k);
@@ -667,6 +736,10 @@ SUITE(client_tasks) {
         TEST(a_key_that_changes_after_its_test_is_tested_again),
         TEST(all_requests_of_a_task_share_one_timeout),
         TEST(a_bad_network_changes_no_result),
+        TEST(a_removed_value_is_fetched_for_as_long_as_it_is_pinned),
+        TEST(a_cancelled_transaction_ends_each_of_its_pins_once),
+        TEST(a_cancelled_transaction_that_only_reads_unpins_nothing),
+        TEST(closing_frees_what_waits_to_be_unpinned),
         TEST(a_conflict_never_names_the_wanted_version),
         TEST(the_version_of_a_later_write_is_not_reported),
         TEST(long_results_are_dropped_and_their_loss_repeats_nothing),
