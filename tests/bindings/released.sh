@@ -57,9 +57,7 @@ use_driver() { # COMMAND...
 
 try_c() {
     local file name
-    # This example plays a pause by not driving its handle, so it needs the changelog's step.
-    sed -i 's/"CONCLAVE_ENDPOINTS")}/"CONCLAVE_ENDPOINTS"), .polled = true}/' \
-        "$old/examples/paused_holder.c"
+    make_polled -i "$old/examples/paused_holder.c"
     for file in "$old"/examples/*.c; do
         [[ $file != */dpdk_* ]] || continue # it needs a port of DPDK
         cc -D_GNU_SOURCE -Wall -Werror -I include -o "$work/$(basename "$file" .c)" "$file" \

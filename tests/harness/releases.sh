@@ -34,3 +34,6 @@ released_build() { # BUILD [TARGET...]
         die "commit $RELEASED could not be built: see $OLD.log"
     }
 }
+
+# The released example paused_holder.c plays a pause by not driving its handle, so it needs this step of the changelog.
+make_polled() { sed 's/"CONCLAVE_ENDPOINTS")}/"CONCLAVE_ENDPOINTS"), .polled = true}/' "$@"; } # [-i] FILE

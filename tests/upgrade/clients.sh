@@ -64,5 +64,7 @@ for example in "$OLD.source"/examples/*.c; do
         -pthread -L "$OLD/client" -lconclave -Wl,-z,now
 done
 check_examples old-library "$OLD"
+make_polled "$OLD.source/examples/paused_holder.c" |
+    ${CC:-cc} -D_GNU_SOURCE -o "$work/examples/paused_holder" -x c - -I include -pthread -L "$NEW/client" -lconclave
 check_examples new-library "$NEW"
 say "passed"
