@@ -11,7 +11,7 @@
 #define WAYS           8u // 32,768 senders in 768 KiB
 #define CHECK_AGAIN_NS SECOND_NS
 
-struct sender {
+struct udp_source {
     uint64_t endpoint;     // 0: the place is free
     struct in6_addr asked; // the local address that it has sent to
 };
@@ -19,9 +19,9 @@ struct sender {
 struct udp_sources {
     uint64_t published;
     struct in6_addr published_ip;
-    bool has_published;                       // this machine has that address
-    uint64_t check_ns;                        // the kernel is not asked about it before this time
-    struct sender sets[1u << SET_BITS][WAYS]; // the latest sender first
+    bool has_published; // this machine has that address
+    uint64_t check_ns;  // the kernel is not asked about it before this time
+    struct udp_source sets[1u << SET_BITS][WAYS]; // the latest sender first
 };
 
 static uint32_t set_of(uint64_t endpoint) {
@@ -29,7 +29,7 @@ static uint32_t set_of(uint64_t endpoint) {
 }
 
 // The last way, if the set does not have the endpoint.
-static uint32_t way_of(const struct sender *set, uint64_t endpoint) {
+static uint32_t way_of(const struct udp_source *set, uint64_t endpoint) {
     uint32_t way = 0;
     while (way < WAYS - 1 && set[way].endpoint != endpoint) way++;
     return way;
@@ -45,9 +45,9 @@ struct udp_sources *udp_sources_create(uint64_t published) {
 }
 
 void udp_sources_note(struct udp_sources *sources, uint64_t from, const struct in6_addr *asked) {
-    struct sender *set = sources->sets[set_of(from)];
+    struct udp_source *set = sources->sets[set_of(from)];
     memmove(set + 1, set, way_of(set, from) * sizeof *set);
-    set[0] = (struct sender){.endpoint = from, .asked = *asked};
+    set[0] = (struct udp_source){.endpoint = from, .asked = *asked};
     // The address may come later than the node.
     if (sources->published != 0 && IN6_ARE_ADDR_EQUAL(asked, &sources->published_ip))
         sources->has_published = true;
@@ -61,13 +61,13 @@ static bool published_reaches(const struct udp_sources *sources, uint64_t to) {
 const struct in6_addr *udp_sources_choose(const struct udp_sources *sources, uint64_t to,
                                           bool is_node) {
     if (is_node && published_reaches(sources, to)) return &sources->published_ip;
-    const struct sender *set = sources->sets[set_of(to)], *sender = &set[way_of(set, to)];
+    const struct udp_source *set = sources->sets[set_of(to)], *sender = &set[way_of(set, to)];
     if (sender->endpoint == to) return &sender->asked;
     return published_reaches(sources, to) ? &sources->published_ip : NULL;
 }
 
 void udp_sources_note_refusal(struct udp_sources *sources, uint64_t now_ns, uint64_t to) {
-    struct sender *set = sources->sets[set_of(to)], *sender = &set[way_of(set, to)];
+    struct udp_source *set = sources->sets[set_of(to)], *sender = &set[way_of(set, to)];
     if (sender->endpoint == to) sender->endpoint = 0;
     if (!sources->has_published || now_ns < sources->check_ns) return;
     sources->check_ns = now_ns + CHECK_AGAIN_NS;

@@ -2,6 +2,7 @@
 
 The class TwoMinutes measures time, so it needs the machine for itself. The others only count.
 """
+
 import re
 import time
 import unittest

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "clocks.h"
-#include "conclave/keys.h"
 #include "conclave/agent.h"
+#include "conclave/keys.h"
 
 static volatile sig_atomic_t is_stopped;
 static uint64_t started, finished;

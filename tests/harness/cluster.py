@@ -3,6 +3,7 @@
 Both have `endpoints`, a `folder` for files, and the command line. The end of a `with` block ends the processes, and
 removes the folder unless it is the caller's. `build` is that of the nodes, if it is not the usual one.
 """
+
 import json
 import re
 import shutil

@@ -8,6 +8,7 @@ Each host is a network namespace. Its processes may not administer the network, 
 kernel has long allowed by default, 208 KiB. The test itself is plugged into the switch too. It depends on
 `subnet_programs`, and is skipped without the right to create namespaces.
 """
+
 import os
 import shutil
 import subprocess

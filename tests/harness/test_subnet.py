@@ -1,4 +1,5 @@
 """The hosts of a Subnet are what they claim to be."""
+
 import socket
 import sys
 import time

@@ -21,7 +21,7 @@ static struct watcher {
     conclave_t *handle;
     uint64_t due_ns;
     bool has_begun;
-} *watchers;
+} * watchers;
 static struct spread {
     uint64_t number, first_ns;
     uint32_t arrivals;

@@ -1,4 +1,5 @@
 """Many clients that watch one key, each from an address of its own."""
+
 from harness.processes import Process
 from harness.programs import program
 
