@@ -1,4 +1,5 @@
 """A node whose user has no thread to spare names that limit, and exits so that systemd restarts it."""
+
 import os
 import subprocess
 import unittest

@@ -1,4 +1,5 @@
 """Nodes and clients with different releases of OpenSSL trust each other. newer_openssl.sh provides both builds."""
+
 import os
 import re
 import subprocess

@@ -1,4 +1,5 @@
 """[wal] write_budget with real nodes."""
+
 import time
 import unittest
 from contextlib import contextmanager

@@ -159,11 +159,10 @@ class Subinterpreters(unittest.TestCase):
         self.assertEqual(self.run_closed(source, afterwards), "closed word\n")
 
     def test_one_that_is_closed_while_it_connects_keeps_no_thread(self):
-        self.run_closed(
-            """
+        source = """
             import contextlib, socket, conclave
             with socket.socket(type=socket.SOCK_DGRAM) as silent, contextlib.suppress(conclave.Error):
                 silent.bind(("127.0.0.1", 0))
                 conclave.Client([silent.getsockname()], timeout=3).lock("a", wait=0.01).acquire()
             """
-        )
+        self.run_closed(source)

@@ -195,5 +195,5 @@ class _AfterAtexit:
         _end_interpreter()
 
 
-if not _thread._is_main_interpreter():
+if not _thread._is_main_interpreter():  # type: ignore[attr-defined]
     atexit.register(_AfterAtexit())

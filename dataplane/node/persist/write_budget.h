@@ -5,7 +5,7 @@
 // can thus stalls once in each slice. One that stays below the limit writes larger batches instead.
 //
 // The budget is a token bucket with a configured rate. A node never guesses that rate, because it
-// cannot tell a limit from other stalls: `conclave qualify` measures it. This module reads no clock.
+// cannot tell a limit from other stalls: `conclave qualify` does. This module reads no clock.
 #ifndef CONCLAVE_WRITE_BUDGET_H
 #define CONCLAVE_WRITE_BUDGET_H
 
