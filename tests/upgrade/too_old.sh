@@ -34,7 +34,7 @@ before=$(contents)
 is_refused_start
 if [ "$2" != bft ]; then
     say "a cluster in memory is not told to stop"
-    sed 's/^durability = .*/durability = memory/' "$(cluster_config_file 1)" > "$(cluster_config_file 1).memory"
+    sed '/^durability =/d; s/^\[node\]/&\ndurability = memory/' "$(cluster_config_file 1)" > "$(cluster_config_file 1).memory"
     expect 1 in_net timeout "$CLUSTER_PATIENCE" "$NEW/dataplane/conclaved" --config "$(cluster_config_file 1).memory"
     said 'to 0.8.0 first, one at a time'
     say "a node is also refused if its configuration lists only itself"
