@@ -102,6 +102,8 @@ def step(fields):
         return RELATIONS[fields["relation"]](getattr(txn, kind)(key), fields["value" if kind == "value" else "number"])
     if kind == "unchanged":
         return txn.unchanged(key, fields["end"], count=fields["count"], revision=fields["number"])
+    if kind == "delete_all":
+        return txn.delete_all()
     if kind == "held":
         return known[fields["fence"]].taken
     arguments = [fields[name] for name in ("key", "name", "token", "end", "value", "addend") if name in fields]
