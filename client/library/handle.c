@@ -460,5 +460,6 @@ uint64_t conclave_client_counter(const conclave_t *handle, uint32_t index) {
         return handle->sealing ? sealing_counter(handle->sealing, index - ENGINE_COUNTERS) : 0;
     if (index == ENGINE_COUNT_SENDS_FAILED) return handle->transport->sends_failed;
     if (index == ENGINE_COUNT_GSO_REFUSED) return handle->transport->gso_refused;
+    if (index == ENGINE_COUNT_SOCKETS_REPLACED) return handle->transport->sockets_replaced;
     return engine_counter(handle->engine, (enum engine_counter)index);
 }
