@@ -168,11 +168,13 @@ void cleanup_take_reply(struct engine_transfers *transfers, const struct wire_re
 }
 
 void cleanup_drop_all(struct engine_transfers *transfers) {
+    struct engine_requests *requests = transfers->requests;
     struct engine_cleanups *all = &transfers->cleanups;
-    all->noted = 0;
-    EACH(engine_cleanup, cleanup, &all->waiting, link) end_cleanup(cleanup);
+    EACH(engine_cleanup, cleanup, &all->waiting, link) requests->options.release(cleanup);
     EACH(engine_cleanup, cleanup, &all->running, link) {
-        request_cancel(transfers->requests, cleanup->request);
-        end_cleanup(cleanup);
+        request_cancel(requests, cleanup->request);
+        requests->options.release(cleanup);
     }
+    all->waiting = all->running = (struct list){0};
+    all->noted = 0;
 }
