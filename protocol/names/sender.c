@@ -92,7 +92,6 @@ bool sender_replace(struct sender *sender, uint64_t now_ns) {
         return false;
     }
     sender->fd = fd;
-    sender->replacements++;
     return true;
 }
 

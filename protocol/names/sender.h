@@ -19,7 +19,6 @@
 struct sender {
     int fd;   // send through this one
     int home; // the caller's
-    uint64_t replacements;
     uint64_t retry_ns; // after a failure, no attempt is made until then
     bool is_steered;   // the kernel delivers everything to `home`
 };

@@ -58,10 +58,9 @@ static void check_replacements(int home, int family) {
     struct sender sender;
     sender_begin(&sender, home);
     uint64_t source = ask(&sender, family);
-    for (uint32_t i = 1; i <= 3; i++) {
+    for (uint32_t i = 0; i < 3; i++) {
         assert_true(sender_replace(&sender, 0));
         assert_int_not_equal(sender.fd, home);
-        assert_int_equal(sender.replacements, i);
         for (uint32_t peer = 0; peer < 32; peer++) assert_int_equal(ask(&sender, family), source);
     }
     sender_end(&sender);
