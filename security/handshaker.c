@@ -245,6 +245,7 @@ struct handshaker *handshaker_create(const struct handshaker_options *options, c
             ticket_key_of_secret(options->secrets->list[i], options->place.cluster);
     keyring_begin(&handshaker->ring, options->place, handshaker->cipher,
                   handshaker_fresh_random(handshaker));
+    handshaker->ring.is_temporary = options->is_temporary;
     return handshaker;
 }
 

@@ -35,6 +35,9 @@ struct handshaker_options {
     // Other nodes may be faulty (Byzantine mode). They get no keys, with which they could pose as
     // clients, and their offers are ignored.
     bool distrusts_nodes;
+    // Its new keys end with it, as those for nodes do. So their tickets are later refused without a
+    // warning (TICKET_NODE_KEY_IDS).
+    bool is_temporary;
     // Gives a new seed before each ticket and key. So a process that is resumed twice from one
     // image of its memory does not repeat an IV.
     void (*draw_seed)(void *context, uint8_t seed[CIPHER_SECRET_BYTES]);

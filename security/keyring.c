@@ -145,7 +145,8 @@ static void make_key(struct keyring *ring, struct cipher_random *random, uint16_
     struct keyring_key key = {0, owner, removals_of(&ring->roster.members), from_s, TICKET_NO_END};
     while (key.id == 0 || has_id(ring, key.id)) {
         cipher_draw(random, &key.id, sizeof key.id);
-        key.id = owner == 0 ? key.id % TICKET_NODE_KEY_IDS : key.id | TICKET_NODE_KEY_IDS;
+        key.id = owner == 0 || ring->is_temporary ? key.id % TICKET_NODE_KEY_IDS
+                                                  : key.id | TICKET_NODE_KEY_IDS;
     }
     cipher_draw(random, key.bytes, sizeof key.bytes);
     keyring_add(ring, key, wall_s);

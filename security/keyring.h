@@ -83,7 +83,8 @@ struct keyring {
     uint64_t removal_s; // when the node learned of the last removal
     bool changed;       // keyring_list() has a new result. The caller clears this
     bool unsaved_keys, unsaved_roster;
-    bool locked; // `stored` has keys that no wrap has opened yet
+    bool locked;       // `stored` has keys that no wrap has opened yet
+    bool is_temporary; // nobody will get the keys that it makes. The caller sets this
     uint8_t wrap_secret[CIPHER_SECRET_BYTES];
     struct keyring_wrap {
         uint16_t node; // 0: none

@@ -327,6 +327,7 @@ static bool open_handshaker(struct host_security *security, char error[256]) {
                                          .secrets = &secrets,
                                          .distrusts_nodes = security->config->consensus.bft ||
                                                             security->is_for_probe,
+                                         .is_temporary = security->is_for_probe,
                                          .draw_seed = draw_seed,
                                          .report = take_report,
                                          .wake = wake,

@@ -238,6 +238,17 @@ static void a_clock_that_jumps_leaves_a_key_to_seal_with(void **state) {
     }
 }
 
+// A node that starts gives tickets before it has its own ring. They must not look like those of a
+// stranger later.
+static void temporary_keys_are_marked_like_those_for_nodes(void **state) {
+    assert_true(key_of(1).id >= TICKET_NODE_KEY_IDS);
+    rings[1].is_temporary = true;
+    now_s += 100 * KEYRING_PERIOD_S;
+    tend(1);
+    assert_in_range(key_of(1).id, 1, TICKET_NODE_KEY_IDS - 1);
+    assert_int_equal(standing(1, key_of(1)), TICKET_GOOD);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 SUITE(security_keyring) {
     const struct CMUnitTest tests[] = {
@@ -253,6 +264,7 @@ SUITE(security_keyring) {
         TEST(the_only_voter_opens_its_file_alone),
         TEST(another_cluster_uid_has_nothing_to_do_with_this_one),
         TEST(a_clock_that_jumps_leaves_a_key_to_seal_with),
+        TEST(temporary_keys_are_marked_like_those_for_nodes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
