@@ -4,5 +4,5 @@ description: Locks, leaders and shared values, also for the clients of etcd, Red
 type: application
 # Of the chart alone. The image decides the release of Conclave.
 version: 1.2.0
-# For StatefulSets whose pods are numbered from 1.
+# For StatefulSets whose pods are numbered from 1. With keys, templates/own_key.yaml demands a later version.
 kubeVersion: ">=1.27.0-0"

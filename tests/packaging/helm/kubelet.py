@@ -12,7 +12,6 @@ import ssl
 import subprocess
 import sys
 import time
-from contextlib import ExitStack
 from pathlib import Path
 
 import issuer
@@ -132,18 +131,18 @@ class Pod:
             while time.monotonic() < due:
                 yield None
 
-    def start(self, container, sandbox):
+    def start(self, container):
         variables = {variable["name"]: value_of(self.object, variable) for variable in container.get("env", [])}
         mounts = [
             (self.folders[mount["name"]], mount["mountPath"], mount.get("readOnly", False))
             for mount in container.get("volumeMounts", [])
         ]
-        sandbox.start(container["command"], variables, mounts)
+        self.sandbox.start(container["command"], variables, mounts)
         self.tell(f"{container['name']} starts at {self.sandbox.address}")
 
     def run(self, container, is_main):
         """Until it ends, fails a probe, or is deleted. Returns its exit status."""
-        self.start(container, self.sandbox)
+        self.start(container)
         startup, liveness, readiness = (
             self.verdicts(container, kind + "Probe") for kind in ("startup", "liveness", "readiness")
         )
@@ -178,19 +177,15 @@ class Pod:
 
     def run_all(self):
         """Returns the last phase."""
-        (main, *others), policy = self.spec["containers"], self.spec["restartPolicy"]
-        with ExitStack() as sidecars:
-            for container in *self.spec.get("initContainers", []), main:
-                for other in others if container is main else ():
-                    self.start(other, sandbox := self.sandbox.for_sidecar())
-                    sidecars.callback(sandbox.kill)
-                while not self.is_deleted:
-                    status = yield from self.run(container, container is main)
-                    if status != 0 and policy == "Never":
-                        return "Failed"
-                    if status == 0 and (container is not main or policy != "Always"):
-                        break
-                    yield
+        (main,), policy = self.spec["containers"], self.spec["restartPolicy"]
+        for container in *self.spec.get("initContainers", []), main:
+            while not self.is_deleted:
+                status = yield from self.run(container, container is main)
+                if status != 0 and policy == "Never":
+                    return "Failed"
+                if status == 0 and (container is not main or policy != "Always"):
+                    break
+                yield
         return "Failed" if self.is_deleted else "Succeeded"
 
     def live(self):

@@ -57,8 +57,9 @@ END
     background store "$BIN/client/conclave" dev --nodes 1 --etcd-port 2379 --redis-port 0
     background api kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 127.0.0.1 \
         --endpoint-reconciler-type none --service-cluster-ip-range 127.1.0.0/24 --cert-dir certificates \
-        --token-auth-file users.csv --authorization-mode AlwaysAllow --service-account-issuer test \
-        --service-account-{key,signing-key}-file=accounts.key
+        --token-auth-file users.csv --authorization-mode RBAC --service-account-issuer test \
+        --service-account-{key,signing-key}-file=accounts.key \
+        --feature-gates MutatingAdmissionPolicy=true --runtime-config admissionregistration.k8s.io/v1beta1=true # before 1.36
     eventually "the API server" quietly kubectl get namespace default
     expect 0 kubectl label namespace default pod-security.kubernetes.io/{enforce,warn}=restricted
     {
@@ -67,6 +68,12 @@ END
     } > kinds.json
     expect 0 kubectl create -f "${HELM_TEST_KINDS:-kinds.json}" # the variable can name the real definitions
     eventually "the new kinds" quietly kubectl get certificates,issuers,podmonitors,prometheusrules
+}
+
+# Reads a pod. A token could fetch further secrets, so it counts as one.
+secrets_of_pod() {
+    jq -r '[.spec | .. | objects | (.secret, .secretRef, .secretKeyRef | values | .name // .secretName),
+        (.serviceAccountToken | values | "token")] | unique | join(" ")'
 }
 
 page_block() { # HEADING LANGUAGE

@@ -6,12 +6,14 @@
 api_server_start "$1"
 expect 0 helm package "$ROOT/packaging/helm/conclave"
 chart=$(echo conclave-*.tgz)
+server=(--kube-version "$(kubectl version -o json | jq -r .serverVersion.gitVersion)"
+    --api-versions admissionregistration.k8s.io/v1beta1/MutatingAdmissionPolicy)
 
 # Leaves the objects in objects.json. A pod that is not `restricted` causes a warning.
 accepts() { # RELEASE OPTION...
     say "$*"
     expect 0 helm lint --strict "$chart" "${@:2}"
-    helm template "$1" "$chart" --is-upgrade "${@:2}" > objects.yaml
+    helm template "$1" "$chart" --is-upgrade "${server[@]}" "${@:2}" > objects.yaml
     kubectl create -f objects.yaml --dry-run=server --validate=strict --warnings-as-errors -o json | jq -s . > objects.json
 }
 object() { jq -er --arg kind "$1" "map(select(.kind == \$kind) | $2 // empty) | .[]" objects.json; } # KIND FILTER
@@ -129,6 +131,42 @@ equal "$(issuer listener) $(issuer node-1)" 'first-conclave-listeners first-conc
 expect 0 helm upgrade first "$chart" --no-hooks --set security.listenerIssuerRef.name=first-conclave
 ends_with 1 listenerIssuerRef helm upgrade first "$chart" --no-hooks --reset-values || die "the CA changes: $(cat said)"
 expect 0 helm upgrade first "$chart" --no-hooks --set security.listenerIssuerRef.name=first-conclave-listeners
+
+headline "a pod gets only its own key, and is refused without the policy"
+refuses 'Upgrade Kubernetes to 1.36' --kube-version 1.35.2
+expect 0 helm template conclave "$chart" --kube-version 1.27.0 --set security.mode=open > open.yaml
+equal "$(helm template conclave "$chart" --kube-version 1.36.0-eks | grep -cx 'apiVersion: admissionregistration.k8s.io/v1')" 2 \
+    "the objects of the stable API"
+expect 0 kubectl create serviceaccount default
+admit() { # RELEASE ID: leaves in pod.json what the API server makes of the StatefulSet's pod
+    kubectl get statefulset "$1-conclave" -o json | jq --arg id "$2" '.metadata.name as $name | .spec.template
+        | .apiVersion = "v1" | .kind = "Pod" | .metadata.name = "\($name)-\($id)" | .metadata.labels["apps.kubernetes.io/pod-index"] = $id
+        | .spec.volumes |= [{name: "data", emptyDir: {}}] + .' | kubectl create --dry-run=server -o json -f - > pod.json
+}
+for mode in cert-manager secrets files; do
+    expect 0 helm install $mode "$chart" --set security.mode=$mode,nodes.firstId=9,gateways.replicas=0 \
+        --set "security.trustConfigMap=$([ $mode != secrets ] || echo trust)"
+    eventually "the policy" quietly admit $mode 10
+    equal "$(secrets_of_pod < pod.json)" "$mode-conclave-node-10 $mode-conclave-stop-check" "the secrets of the pod"
+done
+expect 0 kubectl delete mutatingadmissionpolicybinding files-conclave.default
+eventually "a refusal" ends_with 1 admission-policy-has-not-given-this-pod-its-key admit files 10
+expect 0 helm upgrade files "$chart" --reuse-values --no-hooks
+eventually "the policy to return" quietly admit files 10
+
+headline "an upgrade that may not create the policy changes nothing"
+expect 0 helm install plain "$chart" --set security.mode=open
+expect 0 kubectl create rolebinding owner --clusterrole cluster-admin --user owner
+lacks_right() { # RIGHT
+    ends_with 1 "cannot $1 resource \"mutatingadmissionpolic" helm upgrade plain "$chart" --kube-as-user owner --set security.mode=files ||
+        die "no refusal: $(cat said)"
+    prints 1 kubectl get statefulset plain-conclave -o 'jsonpath={.metadata.generation}'
+}
+lacks_right get
+# This built-in role may read and change everything, but create nothing.
+expect 0 kubectl create clusterrolebinding owner --clusterrole system:controller:generic-garbage-collector --user owner
+eventually "the right to read" quietly kubectl get mutatingadmissionpolicies --as owner
+lacks_right create
 
 headline "both ways in which Helm applies objects can change the strategy"
 for how in true false; do

@@ -77,8 +77,16 @@ client_stop() { client_works; expect 0 kubectl delete pod shop; }
 evict() { kubectl create --raw "/api/v1/namespaces/default/pods/$1/eviction" -f <(jq -n --arg name "$1" \
     '{apiVersion: "policy/v1", kind: "Eviction", metadata: {name: $name}}'); }
 
+only_own_keys() { # ID...
+    local id
+    for id; do
+        equal "$(kubectl get pod "conclave-$id" -o json | secrets_of_pod)" "conclave-node-$id conclave-stop-check" "the secrets of pod $id"
+    done
+}
+
 begin() {
     follow Install
+    only_own_keys 1 2 3
     follow Clients
     client_start
 }
@@ -99,7 +107,6 @@ all_stops_were_allowed() { grep -q 'preStop: 0' kubelet.log && lacks -E '^concla
 story_restarts() {
     local before
     begin
-    equal "$(kubectl exec conclave-2 -- ls /etc/conclave/keys | grep -v lost.found | xargs)" 'conclave-2 stop-check' "the keys of node 2"
     before=$(addresses node)
     follow 'Upgrade and restart'
     [ -z "$(addresses node | grep -xF "$before")" ] || die "a node has kept its address"
@@ -200,7 +207,7 @@ story_settings() {
 }
 
 story_release() {
-    local address
+    local address id
     mkdir images && ln -s "$OLD" images/old
     tag=old
     follow Install "s|^chart=.*|chart=$OLD.source/packaging/helm/conclave|; s/^helm install.*/& --wait/; /cluster init/d"
@@ -212,8 +219,10 @@ story_release() {
     ends_with 1 'listenerIssuerRef={"name":"conclave"}' helm upgrade conclave $chart --reuse-values || die "no refusal: $(cat said)"
     helm upgrade conclave $chart --reuse-values --set-json 'security.listenerIssuerRef={"name":"conclave"}'
     rolled_out
+    only_own_keys 1 2 3
 
     headline "the new image"
+    for id in 1 2 3; do expect 0 kubectl exec conclave-$id -- conclave upgrade hold /var/lib/conclave/data; done
     admin identity set conclave://gateway mirror --quota sessions=999
     upgrade --set image.tag=new --wait --wait-for-jobs
     rolled_out
@@ -227,7 +236,13 @@ story_release() {
     for address in $(addresses gateway); do
         eventually "the gateway at $address" shows_listener_of conclave-listeners-authority "$address"
     done
+
+    headline "back to the old chart and image"
+    expect 0 helm rollback conclave 1
+    rolled_out
+    prints '' kubectl get mutatingadmissionpolicies -o name
     client_stop
+    all_stops_were_allowed || die "a node has stopped without the answer yes"
 }
 
 # After an upgrade, the StatefulSet replaces pod 3. Here the command misses that pod, which is back before pod 1 has gone.
@@ -266,6 +281,7 @@ story_members() {
     client_start
     follow 'Add and remove nodes'
     rolled_out
+    only_own_keys 3 4 5
     client_stop
     [ "$(admin member list -w json | jq -c '[.members[] | select(.role == "voter") | .id // .node]')" = '[3,4,5]' ] || die "other members"
 }
@@ -323,6 +339,7 @@ END
 story_other_modes() {
     eval "$(page_block Install sh | sed '/^helm install/,$d')"
     follow 'Without cert-manager'
+    only_own_keys 1 2 3
     admin role set team-a read,write:team-a/ && admin identity set shop team-a && conclave credentials new shop --split
     [ "$(redis-cli -h "$(addresses gateway | head -n 1)" --tls --cacert shop/ca.crt --cert shop/tls.crt --key shop/tls.key SET team-a/a 1)" = OK ] ||
         die "the gateway does not serve"

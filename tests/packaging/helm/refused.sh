@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The chart's scripts do not take refused credentials for a yes, delete no backup of another cluster, and pass on
-# only a pod's own keys. A stub stands in for `conclave`.
+# The chart's scripts do not take refused credentials for a yes, and delete no backup of another cluster.
+# A stub stands in for `conclave`.
 set -eu
 files=$(dirname "$0")/../../../packaging/helm/conclave/files
 stubs=$(mktemp -d)
@@ -31,10 +31,3 @@ mkdir "$stubs/backups"
 for backup in 1:1 2:2 3:2; do echo " uid=${backup#*:}" > "$stubs/backups/0${backup%:*}Z.backup"; done
 sh "$files/backup.sh" "$stubs/backups" 2
 [ "$(cd "$stubs/backups" && echo 0*)" = '01Z.backup 03Z.backup' ]
-
-mkdir -p "$stubs"/{own,all/node-1,all/node-2}
-for version in old new; do
-    echo $version | tee "$stubs"/all/node-{1,2}/tls.key > /dev/null
-    sh "$files/copy_keys.sh" once "$stubs/all" "$stubs/own"
-    [ "$(cat "$stubs/own/node-1/tls.key") $(find "$stubs/own" -type f | wc -l)" = "$version 1" ]
-done

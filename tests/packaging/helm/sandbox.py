@@ -2,7 +2,6 @@
 
 The image is this machine's /usr, with the programs of the build. Names come only from /etc/hosts.
 """
-import copy
 import itertools
 import os
 import shlex
@@ -37,7 +36,6 @@ class Sandbox:
         self.name, self.security, self.build, self.number = name, security, build, next(numbers)
         self.address, self.folder = f"{PODS}.{self.number}", Path(f"pods/{self.number}").absolute()
         self.root, self.shown, self.hosts, self.process = self.folder / "root", {}, None, None
-        self.entrance = Path("exec", name)  # a program that runs its arguments in the container
         for folder in "etc", "usr", "proc", "dev", "sys", "build":
             (self.root / folder).mkdir(parents=True)
         for link in "bin", "lib", "lib64":
@@ -107,11 +105,10 @@ class Sandbox:
         enter = f'exec nsenter -t "$(pgrep -P {self.process.pid})" -m -u -n -p -r -w {shlex.join(user)} "$@"'
         replace(self.entrance, f"#!/bin/sh\n{enter}\n", 0o755)
 
-    def for_sidecar(self):
-        """The same network and files, for another container."""
-        other = copy.copy(self)
-        other.process, other.entrance = None, self.folder / "sidecar"
-        return other
+    @property
+    def entrance(self):
+        """A program that runs its arguments in the container."""
+        return Path("exec", self.name)
 
     def runs(self):
         return self.process is not None and self.process.poll() is None

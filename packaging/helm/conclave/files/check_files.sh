@@ -21,16 +21,16 @@ umask 077
 nodes=$(for id in $ids; do printf '%s@node-%s.invalid:7100,' "$id" "$id"; done)
 conclave cluster new --dir new --id "$cluster" --nodes "${nodes%,}" --gateways 1@gateway.invalid > made 2>&1 ||
     { cat made; exit 1; }
-for id in $ids; do lay_out "new/node-$id/node.pem" "$prefix-$id"; done
 lay_out new/gateway-1/gateway.pem gateway
 lay_out new/gateway-1/listener.pem listener
 cp new/gateway-1/listener.pem new/gateway-1/clients.crt gateway
 
 status=0
-cd ../settings
 for id in $ids; do
-    POD_NAME=$prefix-$id conclaved --config node.ini --check > /dev/null || { status=1; break; }
+    lay_out "new/node-$id/node.pem" node
+    (cd ../settings && POD_NAME=$prefix-$id conclaved --config node.ini --check > /dev/null) || { status=1; break; }
 done
+cd ../settings
 if [ -e gateway.ini ]; then
     POD_NAME=$prefix-gateway-1 conclave-gateway --config gateway.ini --check > /dev/null || status=1
 fi

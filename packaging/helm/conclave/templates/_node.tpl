@@ -15,26 +15,11 @@
 {{- hasKey $container "readinessProbe" | ternary (dig "status" "readyReplicas" 0 .) 0 -}}
 {{- end }}
 
-{{/* (list $ HOW): a container that copies the pod's own keys from all keys, `once` or in order to `follow` them. */}}
-{{- define "conclave.keyCopier" -}}
-{{- $small := dict "cpu" "50m" "memory" "32M" -}}
-- name: keys-{{ last . }}
-  {{- include "conclave.container" (list (first .) (dict "resources" (dict "requests" $small "limits" $small))) | nindent 2 }}
-  command: {{ include "conclave.script" (list (first .) "copy_keys.sh" (last .) "/etc/conclave/all-keys" "/etc/conclave/keys") }}
-  env:
-    - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-  volumeMounts:
-    - {name: keys, mountPath: /etc/conclave/all-keys, readOnly: true}
-    - {name: own-keys, mountPath: /etc/conclave/keys}
-{{- end }}
-
 {{- define "conclave.nodePod" -}}
 {{- $name := include "conclave.name" . -}}
-{{- $files := dict "node.ini" (include "conclave.nodeIni" .) }}{{ $isSecure := ne .Values.security.mode "open" -}}
-{{- $folders := dict }}{{ $variables := "" }}{{ $wait := 0 -}}
-{{- range include "conclave.nodeIds" . | splitList " " }}
-{{- $_ := set $folders (print $name "-" .) (print "node-" .) }}
-{{- end -}}
+{{- $files := dict "node.ini" (include "conclave.nodeIni" .) -}}
+{{- /* own_key.yaml replaces the volume's first secret, so "node" must sort before the other folders. */ -}}
+{{- $folders := dict "node" "node-id" }}{{ $variables := "" }}{{ $wait := 0 -}}
 {{- if include "conclave.asksBeforeStop" . }}
 {{- $_ := set $folders "stop-check" "stop-check" }}
 {{- $variables = include "conclave.clientVariables" (list . "stop-check" (include "conclave.endpoints" .)) }}
@@ -42,14 +27,10 @@
 {{- end -}}
 {{ include "conclave.pod" (list . "node" .Values.nodes $files) }}
   terminationGracePeriodSeconds: {{ ternary 1 (add 30 $wait) .Values.nodes.maintenance }}
-  {{- if $isSecure }}
-  initContainers:
-    {{- include "conclave.keyCopier" (list . "once") | nindent 4 }}
-  {{- end }}
   containers:
     - name: node
       {{- include "conclave.container" (list . (include "conclave.withMemory" (list . "nodes") | fromJson)) | nindent 6 }}
-      {{- include "conclave.server" (list . "own-keys" $variables) | nindent 6 }}
+      {{- include "conclave.server" (list . $variables) | nindent 6 }}
       ports:
         - {name: conclave, containerPort: 7100, protocol: UDP}
         - {name: status, containerPort: 7100, protocol: TCP}
@@ -66,13 +47,7 @@
           exec:
             command: {{ include "conclave.script" (concat (list . "before_stop.sh") $arguments) }}
       {{- end }}
-    {{- if $isSecure }}
-    {{- include "conclave.keyCopier" (list . "follow") | nindent 4 }}
-    {{- end }}
   volumes:
-    {{- if $isSecure }}
-    - {name: own-keys, emptyDir: {medium: Memory}}
-    {{- end }}
     {{- include "conclave.settingsVolume" $files | nindent 4 }}
     {{- include "conclave.keys" (list . $folders (list "node.pem")) | nindent 4 }}
 {{- end }}

@@ -8,7 +8,6 @@ annotations. So each pod keeps the files that it was created with, whatever late
 {{- $ := first . }}{{ $selector := include "conclave.selector" (slice . 0 2) }}{{ $own := index . 2 -}}
 {{- $annotations := deepCopy ($own.podAnnotations | default dict) -}}
 {{- range $file, $text := last . }}{{ $_ := set $annotations (print "conclave/" $file) (print $text "\n") }}{{ end -}}
-{{- if eq (index . 1) "node" }}{{ $_ := set $annotations "kubectl.kubernetes.io/default-container" "node" }}{{ end -}}
 {{- $own = deepCopy $own -}}
 {{- if has $own.zones (list "required" "preferred") -}}
 {{- $zones := dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "labelSelector" (dict "matchLabels" (fromYaml $selector)) -}}
@@ -19,6 +18,9 @@ metadata:
   labels: {{ merge (fromYaml $selector) ($own.podLabels | default dict) | toJson }}
   {{- with $annotations }}
   annotations: {{ toJson . }}
+  {{- end }}
+  {{- if and (eq (index . 1) "node") (ne $.Values.security.mode "open") }}
+  finalizers: [{{ include "conclave.keyFinalizer" $ }}]
   {{- end }}
 spec:
   {{- with include "conclave.serviceAccount" (slice . 0 2) }}
@@ -83,8 +85,8 @@ terminationMessagePolicy: FallbackToLogsOnError
 {{- end }}
 
 {{/*
-(list $ VOLUME-OF-KEYS VARIABLES): the rest of the container of a node or gateway. Keys have no subPath,
-which would never change.
+(list $ VARIABLES): the rest of the container of a node or gateway. Keys have no subPath, which would never
+change.
 */}}
 {{- define "conclave.server" -}}
 env:
@@ -95,7 +97,7 @@ volumeMounts:
   - {name: data, mountPath: /var/lib/conclave}
   - {name: settings, mountPath: /etc/conclave/settings, readOnly: true}
   {{- if ne (first .).Values.security.mode "open" }}
-  - {name: {{ index . 1 }}, mountPath: /etc/conclave/keys, readOnly: true}
+  - {name: keys, mountPath: /etc/conclave/keys, readOnly: true}
   {{- end }}
 {{- end }}
 

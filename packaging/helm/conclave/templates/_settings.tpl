@@ -43,7 +43,7 @@ wal: {submit: worker}
 security: {open: "on"}
 {{- else }}
 security:
-  credentials: /etc/conclave/keys/${POD_NAME}{{ if eq .Values.security.mode "files" }}/node.pem{{ end }}
+  credentials: /etc/conclave/keys/node{{ if eq .Values.security.mode "files" }}/node.pem{{ end }}
   pre_shared: "off"
   key_access: group
   administrators: admin

@@ -72,7 +72,7 @@ spec:
       containers:
         - name: gateway
           {{- include "conclave.container" (list . (include "conclave.withMemory" (list . "gateways") | fromJson)) | nindent 10 }}
-          {{- include "conclave.server" (list . "keys" "") | nindent 10 }}
+          {{- include "conclave.server" (list . "") | nindent 10 }}
           ports:
             {{- $ports | replace "port:" "containerPort:" | nindent 12 }}
             - {name: status, containerPort: 2381}
