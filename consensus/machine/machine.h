@@ -96,6 +96,7 @@ struct machine_reply {
     // slot is a number below limits.claims, so the caller can use it as the index of a table of
     // client addresses. It differs between nodes. Without such a claim it is UINT32_MAX.
     uint32_t claim_slot;
+    bool unfinished;       // this is no reply yet: see machine_resume()
     uint64_t claim;        // id of this claim
     uint32_t value_length; // at most WIRE_VALUE_MAX
     const void *value;     // belongs to the machine, and is valid until the next entry
@@ -198,6 +199,27 @@ const struct wire_pack *machine_begin_pack(struct machine *machine, uint64_t ind
                                            uint64_t time_ns, const void *data, uint32_t length);
 void machine_apply_packed(struct machine *machine, struct machine_reply *reply);
 enum machine_fault machine_fault(const struct machine *machine);
+
+// One entry can end a lease with all its keys and claims, delete a range, or grant a lock to all
+// its readers. That can take longer than an election timeout, so such an entry runs in *slices*.
+// Slices change neither the state nor the replies, so nodes need not agree on them.
+//
+// *Work* counts the objects that entries and listings visit. A unit takes up to a microsecond.
+uint64_t machine_work(const struct machine *machine); // so far. It only rises
+// From now on, an entry stops when it has done this much work, and its reply is `unfinished`. These
+// steps cannot stop, and may go beyond that: collecting and planning a commit, asking all caches of
+// one key, searching the sessions, and OPEN_LOCKS.
+void machine_set_slice(struct machine *machine, uint32_t work);
+// Runs the next slice, and returns the command. The machine has its own copy of the entry. After
+// the last slice, the rest of a pack follows with machine_apply_packed().
+const struct wire_request *machine_resume(struct machine *machine, struct machine_reply *reply);
+// Between two slices, the state and the journal have a part of the entry. So the caller must not
+// answer a read or a watch, begin a snapshot, or apply another entry. It may go on with a snapshot,
+// or begin a restore. The applied index, the number and the hash are those before the entry.
+bool machine_is_unfinished(const struct machine *machine);
+// A command's *weight* estimates its work: the keys and claims of the leases that it would end now,
+// and the keys in its ranges. Uploaded steps count for their UPLOAD. The request has been checked.
+uint32_t machine_weigh(const struct machine *machine, const struct wire_request *request);
 
 // Answers a read (wire_op_is_read) from the current state, at cluster time time_ns. Writes at most
 // WIRE_ANSWER_MAX bytes to `value`, which must be aligned to 8, and returns their number.
@@ -314,7 +336,7 @@ void machine_note_start(struct machine *machine, uint64_t last_index);
 // For the leader: the leases and waits that have expired at cluster time time_ns. The leader
 // proposes them as EXPIRE_LEASES and EXPIRE_WAITS, and sets `term`. If the proposal gets lost, the
 // same ones are returned again after MACHINE_RETRY_NS. Returns at most `max`, and does a limited
-// amount of work.
+// amount of work. The list of leases ends with the one that makes it weigh a slice.
 #define MACHINE_RETRY_NS (200 * MS_NS)
 uint32_t machine_due_leases(struct machine *machine, uint64_t time_ns, struct wire_expiry *out,
                             uint32_t max);

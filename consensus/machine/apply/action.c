@@ -247,26 +247,29 @@ bool actions_plan(struct machine *m, const struct commit *commit, struct machine
 }
 
 // The keys that a range leaves out are changed by other actions, so they count as well.
-static bool range_waits(struct machine *m, const struct wire_step *range, uint64_t writer) {
-    struct tree_span span = step_span(m, range);
+static bool recall_range(struct machine *m, struct commit *commit, const struct wire_step *range,
+                         struct machine_reply *reply) {
+    struct tree_span *span = &commit->span;
     struct tree_walk walk;
-    bool waits = false;
-    if (span.keys > 0) tree_walk(&walk, &m->names, span.before);
-    for (uint32_t i = 0; i < span.keys; i++) waits |= key_recall(m, writer, tree_next(&walk), 0);
-    return waits;
+    if (span->keys == 0) *span = step_span(m, range);
+    tree_walk(&walk, &m->names, span->before);
+    for (; span->keys > 0; span->keys--, span->before++, m->work++) {
+        if (slice_has_ended(m)) return false;
+        if (key_recall(m, cache_writer_of(reply), tree_next(&walk), 0)) cache_postpone(reply);
+    }
+    return true;
 }
 
-bool actions_wait_for_caches(struct machine *m, const struct commit *commit,
-                             struct machine_reply *reply) {
-    for (uint32_t i = commit->first; i < commit->end; i++) {
-        const struct commit_step *action = &m->commit->steps[i];
+bool actions_recall_caches(struct machine *m, struct commit *commit, struct machine_reply *reply) {
+    for (; commit->step < commit->end; commit->step++, m->work++) {
+        const struct commit_step *action = &m->commit->steps[commit->step];
+        if (slice_has_ended(m)) return false;
         if (changes_its_name(action->step) && !deletes_nothing(&action->change))
             (void)key_recall_change(m, &action->change, reply);
-        else if (wire_step_is_range(action->step) &&
-                 range_waits(m, action->step, cache_writer_of(reply)))
-            cache_postpone(reply);
+        else if (wire_step_is_range(action->step) && !recall_range(m, commit, action->step, reply))
+            return false;
     }
-    return reply->status == WIRE_BUSY;
+    return true;
 }
 
 // ---------------------------------------------------------------- execution
@@ -278,20 +281,23 @@ static bool is_named(const struct machine *m, const struct commit *commit,
     return *place_of(m, commit, label->hash, range, name, label->length) != 0;
 }
 
-static uint32_t delete_range(struct machine *m, const struct commit *commit,
-                             const struct wire_step *range) {
-    struct tree_span span = step_span(m, range);
+static bool delete_range(struct machine *m, struct commit *commit, const struct wire_step *range) {
+    struct tree_span *span = &commit->span;
     struct tree_walk walk;
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < span.keys; i++) {
-        tree_walk(&walk, &m->names, span.before + kept); // a deletion changes the tree
+    if (span->keys == 0) *span = step_span(m, range);
+    for (; span->keys > 0; span->keys--) {
+        if (slice_has_ended(m)) return false;
+        tree_walk(&walk, &m->names, span->before); // a deletion changes the tree
         uint32_t slot = tree_next(&walk);
-        if (is_named(m, commit, range, &key_at(m, slot)->label))
-            kept++;
-        else
+        if (is_named(m, commit, range, &key_at(m, slot)->label)) {
+            span->before++;
+            m->work++;
+        } else {
             key_destroy(m, slot, WIRE_WHAT_DELETED);
+            commit->changed++;
+        }
     }
-    return span.keys - kept;
+    return true;
 }
 
 // False: there was nothing to delete.
@@ -315,17 +321,17 @@ static bool change_key(struct machine *m, struct commit_step *action) {
     return true;
 }
 
-uint32_t actions_execute(struct machine *m, struct commit *commit) {
-    uint32_t total = 0;
-    for (uint32_t i = commit->first; i < commit->end; i++) {
-        struct commit_step *action = &m->commit->steps[i];
-        uint32_t changed = 0;
+bool actions_execute(struct machine *m, struct commit *commit) {
+    for (; commit->step < commit->end; commit->step++, m->work++) {
+        struct commit_step *action = &m->commit->steps[commit->step];
+        if (slice_has_ended(m)) return false;
         if (changes_its_name(action->step))
-            changed = change_key(m, action);
-        else if (wire_step_is_range(action->step))
-            changed = delete_range(m, commit, action->step);
-        if (!(action->step->flags & WIRE_STEP_INTERNAL)) total += changed;
-        if (commit->has_results) outcome_add(m, commit, action, changed);
+            commit->changed = change_key(m, action);
+        else if (wire_step_is_range(action->step) && !delete_range(m, commit, action->step))
+            return false;
+        if (!(action->step->flags & WIRE_STEP_INTERNAL)) commit->total += commit->changed;
+        if (commit->has_results) outcome_add(m, commit, action, commit->changed);
+        commit->changed = 0;
     }
-    return total;
+    return true;
 }

@@ -9,6 +9,7 @@
 //   level.c     the feature level, cluster UID and first number of the cluster
 //   rebuild.c   a new cluster with an old state
 //   digest.c    a hash of the whole state
+//   weight.c    estimates the work of a command
 //   warm.c      loads data into the CPU's cache before a burst of requests
 //
 // This module changes m->head, m->cluster, m->members and the ring of hashes. It reads all tables,
@@ -37,19 +38,6 @@ command_fn txn_run;
 
 // commit.c
 command_fn commit_run;
-struct commit {     // a running COMMIT (guards, then actions). Its steps are in m->commit
-    uint32_t stamp; // identifies the sender
-    uint32_t count, guards, elses; // all steps, guards, and else-actions
-    uint32_t first, end;           // the steps of the branch that runs
-    uint32_t failed;               // first failed guard, or WIRE_NONE_FAILED
-    uint32_t count_max, bytes;     // most steps allowed; their size so far
-    uint32_t uploads[WIRE_STEP_UPLOADS_MAX], upload_count; // slots of the uploads of its steps
-    uint32_t mask;                                         // size - 1 of m->commit->names
-    uint32_t result_bytes;                                 // so far
-    bool has_results;                                      // not WIRE_COMMIT_PLAIN
-    bool pins;                                             // its GETs keep large values readable
-    bool has_uploads;                                      // for values or operands
-};
 static inline const uint8_t *step_name(const struct wire_step *step) {
     return (const uint8_t *)(step + 1);
 }
@@ -66,10 +54,10 @@ bool step_claim_upload(struct machine *m, struct commit_step *one, struct machin
 bool actions_prepare(struct machine *m, struct commit *commit,
                      struct machine_reply *reply); // of both branches
 bool actions_plan(struct machine *m, const struct commit *commit, struct machine_reply *reply);
-// After the plan. Like key_recall_change(), for all keys that the branch would change.
-bool actions_wait_for_caches(struct machine *m, const struct commit *commit,
-                             struct machine_reply *reply);
-uint32_t actions_execute(struct machine *m, struct commit *commit); // returns the keys that changed
+// These two follow the plan, go from commit->step to the end of the branch, and are false if the
+// slice has ended. The first is like key_recall_change(), for all keys that the branch would change.
+bool actions_recall_caches(struct machine *m, struct commit *commit, struct machine_reply *reply);
+bool actions_execute(struct machine *m, struct commit *commit);
 // The planned change that comes before this action of the branch and has its name. NULL: none.
 const struct key_change *actions_change_before(const struct machine *m, const struct commit *commit,
                                                uint32_t index);

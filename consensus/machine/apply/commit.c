@@ -3,6 +3,9 @@
 // A commit first collects its steps, and checks what does not depend on the keys: permissions, uploads, and that
 // no name comes twice. Then it checks the guards, and plans the actions (action.c). After that it can't fail.
 // While it checks a step, `blocking` of the reply is the index of that step.
+//
+// A slice (machine.h) can end between two steps, and within a range. Collecting and planning cannot
+// stop, but the limit of steps bounds them.
 #include "machine/apply/apply.h"
 
 // ---------------------------------------------------------------- collecting
@@ -74,18 +77,29 @@ static bool add_uploaded_steps(struct machine *m, struct commit *commit,
 
 // ---------------------------------------------------------------- guards
 
-// *guarded counts the keys of the commit's ranges.
-static enum wire_status_code check_range(const struct machine *m, const struct wire_step *guard,
-                                         uint32_t *guarded) {
-    struct tree_span span = step_span(m, guard);
+// Sets the status. False: the slice has ended.
+static bool check_range(struct machine *m, struct commit *commit, const struct wire_step *guard,
+                        struct machine_reply *reply) {
+    struct tree_span *span = &commit->span;
     struct tree_walk walk;
-    if (span.keys != guard->amount) return WIRE_CONFLICT;
-    if ((*guarded += span.keys) > WIRE_RANGE_KEYS_MAX) return WIRE_TOO_LARGE;
-    if (m->newest.key <= guard->number) return WIRE_OK; // no key at all is newer
-    tree_walk(&walk, &m->names, span.before);
-    for (uint32_t i = 0; i < span.keys; i++)
-        if (key_at(m, tree_next(&walk))->modified > guard->number) return WIRE_CONFLICT;
-    return WIRE_OK;
+    if (span->keys == 0) {
+        *span = step_span(m, guard);
+        if (span->keys != guard->amount)
+            reply->status = WIRE_CONFLICT;
+        else if ((commit->guarded += span->keys) > WIRE_RANGE_KEYS_MAX)
+            reply->status = WIRE_TOO_LARGE;
+    }
+    if (reply->status == WIRE_OK && m->newest.key > guard->number) { // else no key at all is newer
+        tree_walk(&walk, &m->names, span->before);
+        for (; span->keys > 0 && reply->status == WIRE_OK; span->keys--, span->before++) {
+            if (slice_has_ended(m)) return false;
+            if (key_at(m, tree_next(&walk))->modified > guard->number)
+                reply->status = WIRE_CONFLICT;
+            m->work += span->keys % 4 == 0; // it only reads the key
+        }
+    }
+    span->keys = 0;
+    return true;
 }
 
 static bool guard_holds(const struct machine *m, const struct commit_step *guard) {
@@ -107,17 +121,23 @@ static bool guard_holds(const struct machine *m, const struct commit_step *guard
                                                   .number = step->number});
 }
 
+// Up to the first guard that fails. False: the slice has ended.
+static bool check_guards(struct machine *m, struct commit *commit, struct machine_reply *reply) {
+    for (; commit->step < commit->guards && reply->status == WIRE_OK; commit->step++, m->work++) {
+        const struct commit_step *guard = &m->commit->steps[commit->step];
+        if (slice_has_ended(m)) return false;
+        reply->blocking = commit->step;
+        if (guard->upload != 0) m->work += key_at(m, guard->upload)->upload.present;
+        if (guard->step->kind != WIRE_GUARD_RANGE && !guard_holds(m, guard))
+            reply->status = WIRE_CONFLICT;
+        if (guard->step->kind == WIRE_GUARD_RANGE && !check_range(m, commit, guard->step, reply))
+            return false;
+    }
+    return true;
+}
+
 static bool choose_branch(const struct machine *m, struct commit *commit,
                           struct machine_reply *reply) {
-    uint32_t guarded = 0;
-    for (uint32_t i = 0; i < commit->guards && reply->status == WIRE_OK; i++) {
-        const struct commit_step *guard = &m->commit->steps[i];
-        reply->blocking = i;
-        if (guard->step->kind == WIRE_GUARD_RANGE)
-            reply->status = check_range(m, guard->step, &guarded);
-        else if (!guard_holds(m, guard))
-            reply->status = WIRE_CONFLICT;
-    }
     commit->first = commit->guards;
     commit->end = commit->count - commit->elses;
     if (reply->status != WIRE_CONFLICT) return reply->status == WIRE_OK;
@@ -137,6 +157,7 @@ static bool choose_branch(const struct machine *m, struct commit *commit,
 // Retired values give way to a plan that lacks room. Twice as many go each time, so that a long
 // commit is planned only a few times.
 static bool plan(struct machine *m, const struct commit *commit, struct machine_reply *reply) {
+    m->work += (commit->end - commit->first) / 2;
     for (uint32_t batch = 1; !actions_plan(m, commit, reply); batch *= 2) {
         if (reply->status != WIRE_FULL || reply->detail != WIRE_TABLE_PIECE ||
             !retired_free_first(m))
@@ -178,30 +199,72 @@ static void end_unused_uploads(struct machine *m, const struct commit *commit) {
             upload_end(m, m->commit->steps[i].upload);
 }
 
-void commit_run(struct machine *m, const struct wire_request *request,
-                struct machine_reply *reply) {
-    struct commit commit = {.stamp = request->head.flags,
-                            .failed = WIRE_NONE_FAILED,
-                            .count_max = request->count != 0 ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX,
-                            .has_results = request->mode != WIRE_COMMIT_PLAIN};
-    decision_update_quotas(m);
-    if ((request->upload == 0 || add_uploaded_steps(m, &commit, request, reply)) &&
-        add_steps(m, &commit, wire_request_value(request), request->value_length, reply) &&
-        (!commit.has_uploads || claim_operands(m, &commit, reply)) &&
-        actions_prepare(m, &commit, reply) && choose_branch(m, &commit, reply) &&
-        plan(m, &commit, reply) &&
-        (!commit.has_uploads || leaves_reserve_intact(m, &commit, reply)) &&
-        (m->caches == 0 || !actions_wait_for_caches(m, &commit, reply))) {
-        commit.pins = request->mode == WIRE_COMMIT_PINNED && !only_gets(m, &commit);
-        reply->total = actions_execute(m, &commit);
-        reply->revision = m->newest.key;
-        if (commit.has_uploads) end_unused_uploads(m, &commit);
-        if (commit.has_results) outcome_reply(m, &commit, reply);
-    }
+static void end_step_uploads(struct machine *m, const struct commit *commit,
+                             const struct machine_reply *reply) {
     // The client sends the commit again: after a pause, or after what is missing.
     bool comes_again = reply->status == WIRE_BUSY ||
                        (reply->status == WIRE_NOT_FOUND && reply->detail == WIRE_DETAIL_UPLOAD);
     uint32_t budget = UPLOAD_FREED_AT_ONCE;
-    for (uint32_t i = 0; i < commit.upload_count && !comes_again; i++)
-        upload_free(m, commit.uploads[i], &budget);
+    for (uint32_t i = 0; i < commit->upload_count && !comes_again; i++)
+        upload_free(m, commit->uploads[i], &budget);
+}
+
+static void begin_stage(struct commit *commit, enum commit_stage stage) {
+    commit->stage = stage;
+    commit->step = commit->first;
+}
+
+// False: the slice has ended. Otherwise the reply is complete.
+static bool run_stages(struct machine *m, struct commit *commit, const struct wire_request *request,
+                       struct machine_reply *reply) {
+    if (commit->stage == COMMIT_GUARDS) {
+        if (!check_guards(m, commit, reply) || slice_has_ended(m)) return false;
+        if (!choose_branch(m, commit, reply) || !plan(m, commit, reply) ||
+            (commit->has_uploads && !leaves_reserve_intact(m, commit, reply)))
+            return true;
+        begin_stage(commit, COMMIT_RECALLS);
+    }
+    if (commit->stage == COMMIT_RECALLS) {
+        if (m->caches != 0 && !actions_recall_caches(m, commit, reply)) return false;
+        if (reply->status == WIRE_BUSY) return true;
+        commit->pins = request->mode == WIRE_COMMIT_PINNED && !only_gets(m, commit);
+        begin_stage(commit, COMMIT_ACTIONS);
+    }
+    if (!actions_execute(m, commit)) return false;
+    reply->total = commit->total;
+    reply->revision = m->newest.key;
+    if (commit->has_uploads) end_unused_uploads(m, commit);
+    if (commit->has_results) outcome_reply(m, commit, reply);
+    return true;
+}
+
+static void continue_commit(struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply) {
+    if (run_stages(m, &m->commit->running, request, reply))
+        end_step_uploads(m, &m->commit->running, reply);
+    else
+        m->unfinished.next = continue_commit;
+}
+
+void commit_run(struct machine *m, const struct wire_request *request,
+                struct machine_reply *reply) {
+    struct commit *commit = &m->commit->running;
+    *commit =
+        (struct commit){.stamp = request->head.flags,
+                        .failed = WIRE_NONE_FAILED,
+                        .count_max = request->count != 0 ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX,
+                        .has_results = request->mode != WIRE_COMMIT_PLAIN};
+    // Later slices cannot rely on the caller's bytes.
+    const uint8_t *own_steps =
+        memcpy(m->commit->own_steps, wire_request_value(request), request->value_length);
+    decision_update_quotas(m);
+    bool is_prepared = (request->upload == 0 || add_uploaded_steps(m, commit, request, reply)) &&
+                       add_steps(m, commit, own_steps, request->value_length, reply) &&
+                       (!commit->has_uploads || claim_operands(m, commit, reply)) &&
+                       actions_prepare(m, commit, reply);
+    m->work += commit->count / 2;
+    if (is_prepared)
+        continue_commit(m, request, reply);
+    else
+        end_step_uploads(m, commit, reply);
 }

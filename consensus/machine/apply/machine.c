@@ -46,6 +46,7 @@ command_is_valid(const struct machine *m, const struct wire_request *request, ui
 }
 
 static bool entry_is_next(const struct machine *m, uint64_t index, uint64_t time_ns) {
+    assert(m->unfinished.next == NULL && "entries do not overlap");
     return index == m->head.applied + 1 && time_ns >= m->head.time_ns;
 }
 
@@ -196,6 +197,17 @@ static void begin_entry(struct machine *m, uint64_t index, uint64_t term, uint64
     outage_note_entry(m, type == RAFT_ENTRY_NOOP, time_ns);
     m->head.time_ns = time_ns;
     m->term = term;
+    m->slice_end = m->work + m->slice;
+}
+
+__attribute__((cold, noinline)) static void keep_unfinished(struct machine *m,
+                                                            const struct wire_request *request,
+                                                            bool is_packed,
+                                                            struct machine_reply *reply) {
+    memmove(m->unfinished.command, request, request->head.length);
+    m->unfinished.is_packed = is_packed;
+    m->unfinished.reply = *reply;
+    reply->unfinished = true;
 }
 
 // ---------------------------------------------------------------- packs
@@ -248,11 +260,13 @@ static inline bool execute_fast_path(struct machine *m, const struct wire_reques
     return session_run_fast_path(m, request, name_hash, reply);
 }
 
-// Not inline, so that the fast path stays short.
-__attribute__((noinline)) static void
+// Not inline, so that the fast path stays short. False: the command is unfinished.
+__attribute__((noinline)) static bool
 execute_packed(struct machine *m, const struct wire_request *request, struct machine_reply *reply) {
     execute_command(m, request, reply);
     m->pack.session = m->pack.lease = (struct found_slot){0};
+    if (m->unfinished.next != NULL) keep_unfinished(m, request, true, reply);
+    return !reply->unfinished;
 }
 
 // The state's hash advances once for a pack. It must not show which path a command has taken: that
@@ -262,6 +276,14 @@ static inline void add_to_sum(struct machine *m, const struct machine_reply *rep
                    (reply->status | (uint64_t)reply->detail << 16);
     m->pack.sum =
         reply->value_length > 0 ? hash_bytes(sum, reply->value, reply->value_length) : sum;
+}
+
+__attribute__((always_inline)) static inline void end_packed(struct machine *m,
+                                                             const struct machine_reply *reply) {
+    add_to_sum(m, reply);
+    if (m->pack.next < m->pack.read.count) return;
+    m->entry_hash = m->pack.sum | 1;
+    roll_hash(m, RAFT_ENTRY_PACK, NULL, 0, reply);
 }
 
 void machine_apply_packed(struct machine *m, struct machine_reply *reply) {
@@ -280,17 +302,15 @@ void machine_apply_packed(struct machine *m, struct machine_reply *reply) {
                                     .op = request->op,
                                     .claim_slot = UINT32_MAX};
     m->entry_hash = session_mark_packed(request, hash);
-    if (!(m->pack.plain >> place & 1 && execute_fast_path(m, request, hash, reply)))
-        execute_packed(m, request, reply);
-    add_to_sum(m, reply);
-    if (m->pack.next < m->pack.read.count) return;
-    m->entry_hash = m->pack.sum | 1;
-    roll_hash(m, RAFT_ENTRY_PACK, NULL, 0, reply);
+    if ((m->pack.plain >> place & 1 && execute_fast_path(m, request, hash, reply)) ||
+        execute_packed(m, request, reply))
+        end_packed(m, reply);
 }
 
 static void apply_whole_pack(struct machine *m, const struct wire_pack *pack,
                              struct machine_reply *reply) {
     if (pack == NULL) reply->status = WIRE_BAD_REQUEST;
+    m->slice_end = SLICE_ENDLESS; // the caller could not continue with the other commands
     for (uint32_t i = 0; pack != NULL && i < pack->count; i++) machine_apply_packed(m, reply);
 }
 
@@ -324,7 +344,33 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
         memcpy(&limits, data, sizeof limits);
         machine_set_limits(m, &limits);
     }
-    roll_hash(m, type, data, length, reply);
+    if (m->unfinished.next != NULL)
+        keep_unfinished(m, data, false, reply);
+    else
+        roll_hash(m, type, data, length, reply);
+}
+
+// growth_execute() has ended with the first slice. It can run a command with full tables, but no
+// such command takes anything from them in a later slice.
+const struct wire_request *machine_resume(struct machine *m, struct machine_reply *reply) {
+    const struct wire_request *request = (const void *)m->unfinished.command;
+    command_fn *next = m->unfinished.next;
+    assert(next != NULL);
+    m->unfinished.next = NULL;
+    m->slice_end = m->work + m->slice;
+    *reply = m->unfinished.reply;
+    next(m, request, reply);
+    if (m->unfinished.next != NULL) {
+        keep_unfinished(m, request, m->unfinished.is_packed, reply);
+        return request;
+    }
+    if (runs[WIRE_OPERATION_ROW(request->op)].direct == NULL) session_finish(m, request, reply);
+    reply->foreign = m->foreign;
+    if (m->unfinished.is_packed)
+        end_packed(m, reply);
+    else
+        roll_hash(m, RAFT_ENTRY_COMMAND, request, request->head.length, reply);
+    return request;
 }
 
 __attribute__((noinline)) static bool deny_query(const struct machine *m,

@@ -59,6 +59,7 @@ void machine_rebuild_cluster(struct machine *m, const struct machine_rebuild *re
 
 void machine_drop_leases(struct machine *m) {
     const struct pool *pool = &m->pools[TABLE_LEASE];
+    m->slice_end = SLICE_ENDLESS;
     for (uint32_t slot = 1; slot <= pool->high; slot++)
-        if (pool_is_live(pool, slot)) lease_end(m, slot, WIRE_NO_LEASE, 0);
+        if (pool_is_live(pool, slot)) (void)lease_end(m, slot, WIRE_NO_LEASE, 0);
 }

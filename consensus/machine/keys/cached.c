@@ -21,14 +21,6 @@ bool key_recall(struct machine *m, uint64_t writer, uint32_t slot, uint32_t spar
     return cache_recall(m, writer, name, label->length, spared_lease);
 }
 
-bool key_recall_all_of_lease(struct machine *m, uint64_t writer, uint32_t lease) {
-    bool waits = false;
-    if (m->caches == 0) return false;
-    for (uint32_t at = lease_at(m, lease)->keys; at != 0; at = key_at(m, at)->lease_next)
-        waits |= key_recall(m, writer, at, lease);
-    return waits;
-}
-
 uint64_t key_expiry_again_ns(const struct machine *m, uint64_t deadline_ns) {
     uint64_t late_ns = m->head.time_ns - deadline_ns;
     return m->head.time_ns + min_u64(max_u64(late_ns / 4, AGAIN_NS_MIN), MACHINE_RETRY_NS);

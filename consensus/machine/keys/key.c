@@ -105,6 +105,7 @@ static void key_write_event(struct machine *m, uint32_t slot, enum wire_what wha
 void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
     const struct key *key = key_at(m, slot);
     uint8_t name[WIRE_NAME_MAX];
+    m->work += 1 + (key->label.length + key->value_length) / 128u; // each piece can miss the cache
     if (key->form != 0) key_clear_form(m, slot, NULL);
     key_write_event(m, slot, why);
     owner_charge_key(m, key, -1);
@@ -138,10 +139,6 @@ void key_reset_history(struct machine *m, uint32_t slot) {
     struct key *key = pool_edit(&m->pools[TABLE_KEY], slot);
     key->created = m->number;
     key->version = 0;
-}
-
-void key_delete_all_of_lease(struct machine *m, uint32_t lease) {
-    while (lease_at(m, lease)->keys != 0) key_destroy(m, lease_at(m, lease)->keys, WIRE_WHAT_ENDED);
 }
 
 // ---------------------------------------------------------------- changes

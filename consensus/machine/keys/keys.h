@@ -58,16 +58,14 @@ command_fn key_decide;
 void key_reply_value(struct machine *m, uint32_t slot, struct machine_reply *reply);
 command_fn key_delete;
 void key_destroy(struct machine *m, uint32_t slot, enum wire_what why); // not for a decision
-void key_delete_all_of_lease(struct machine *m, uint32_t lease);
 void key_index(struct machine *m, uint32_t slot);
 void key_sort(struct machine *m, uint32_t slot); // adds the key to the tree of names
 
-// cached.c. Each of the first three recalls caches, and is true if their keys must not change now.
+// cached.c. Each of the first two recalls caches, and is true if their keys must not change now.
 // `writer` and `spared_lease` are those of cache_recall().
 bool key_recall_change(struct machine *m, const struct key_change *change,
                        struct machine_reply *reply); // then it also sets the reply
 bool key_recall(struct machine *m, uint64_t writer, uint32_t slot, uint32_t spared_lease);
-bool key_recall_all_of_lease(struct machine *m, uint64_t writer, uint32_t lease); // for its end
 // When to propose an expiry again that has had to wait. Every node moves its timer, so that a
 // Byzantine backup does not take the expiry for omitted.
 uint64_t key_expiry_again_ns(const struct machine *m, uint64_t deadline_ns);

@@ -95,6 +95,7 @@ bool cache_recall(struct machine *m, uint64_t writer, const void *name, uint32_t
     bool marked = false, waits = false, repeats = false;
     for (uint32_t at = lock_at(m, slot)->first_holder; at != 0; at = claim_at(m, at)->next) {
         const struct claim *holder = claim_at(m, at);
+        m->work++;
         if (!(holder->flags & CLAIM_CACHES)) continue;
         marked = true;
         if (holder->lease == spared_lease || !claim_alive(m, at, m->head.time_ns)) continue;

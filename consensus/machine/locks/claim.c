@@ -178,7 +178,7 @@ void claim_enqueue(struct machine *m, uint32_t slot) {
         claim_edit(m, claim->next)->prev = slot;
     else
         lock->last_waiter = slot;
-    lock->waiters++;
+    if (++lock->waiters >= LIST_CURSOR_MIN) listing_note_added(m, slot);
 }
 
 void claim_begin_wait(struct machine *m, uint32_t slot, uint64_t wait_ms,
@@ -195,6 +195,8 @@ void claim_dequeue(struct machine *m, uint32_t slot) {
     assert(claim->token == 0 && lock->waiters > 0);
     assert((claim->prev == 0) == (lock->first_waiter == slot));
     assert((claim->next == 0) == (lock->last_waiter == slot));
+    if (lock->waiters >= LIST_CURSOR_MIN) listing_note_removal(m, slot, lock->waiters);
+    m->work++;
     if (claim->prev != 0)
         claim_edit(m, claim->prev)->next = claim->next;
     else

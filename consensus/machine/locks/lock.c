@@ -121,7 +121,7 @@ void lock_grant(struct machine *m, uint32_t slot) {
     claim->next = lock->first_holder;
     if (lock->first_holder != 0) claim_edit(m, lock->first_holder)->prev = slot;
     lock->first_holder = slot;
-    lock->holders++;
+    if (++lock->holders >= LIST_CURSOR_MIN) listing_note_added(m, slot);
     lock->has_listeners |= claim->flags & CLAIM_LISTENS;
     lock_write_event(m, slot, WIRE_WHAT_GRANTED);
 }
@@ -130,6 +130,7 @@ void lock_drop_holder(struct machine *m, uint32_t slot) {
     const struct claim *claim = claim_at(m, slot);
     struct lock *lock = lock_edit(m, claim->lock);
     assert(claim->prev != 0 ? claim->token != 0 : lock->first_holder == slot);
+    if (lock->holders >= LIST_CURSOR_MIN) listing_note_removal(m, slot, lock->holders);
     if (claim->prev != 0)
         claim_edit(m, claim->prev)->next = claim->next;
     else
@@ -176,20 +177,36 @@ static bool lock_grant_first(struct machine *m, uint32_t slot) {
     return true;
 }
 
-static void lock_grant_waiters(struct machine *m, uint32_t slot) {
+// False: the slice has ended. What this function has done is then not done again by the next call.
+static bool lock_grant_waiters(struct machine *m, uint32_t slot) {
     const struct lock *lock = lock_at(m, slot);
-    if (lock_is_converting(m, lock) && !lock_settle_conversion(m, slot)) return;
-    while (lock->first_waiter != 0 && lock_admits(m, lock, claim_at(m, lock->first_waiter)->mode))
+    if (lock_is_converting(m, lock) && !lock_settle_conversion(m, slot)) return true;
+    while (lock->first_waiter != 0 && lock_admits(m, lock, claim_at(m, lock->first_waiter)->mode)) {
+        if (slice_has_ended(m)) return false;
         if (!lock_grant_first(m, lock->first_waiter)) break;
-    if (lock->first_waiter != 0)
-        lock_recall(m, slot, 0);
-    else if (lock->holders == 0)
-        lock_destroy(m, slot);
+    }
+    if (lock->first_waiter != 0) return lock_recall_some(m, slot);
+    if (lock->holders == 0) lock_destroy(m, slot);
+    return true;
+}
+
+bool lock_settle_some(struct machine *m, uint32_t slot) {
+    while (lock_grant_waiters(m, slot)) {
+        if (m->unsettled == 0) {
+            m->unfinished.settling = 0;
+            return true;
+        }
+        slot = lock_next_unsettled(m);
+    }
+    m->unfinished.settling = slot;
+    return false;
+}
+
+static void continue_settling(struct machine *m, const struct wire_request *request,
+                              struct machine_reply *reply) {
+    lock_settle(m, m->unfinished.settling);
 }
 
 void lock_settle(struct machine *m, uint32_t slot) {
-    for (;; slot = lock_next_unsettled(m)) {
-        lock_grant_waiters(m, slot);
-        if (m->unsettled == 0) return;
-    }
+    if (!lock_settle_some(m, slot)) m->unfinished.next = continue_settling;
 }

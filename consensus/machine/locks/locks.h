@@ -72,7 +72,14 @@ void lock_take_away(struct machine *m, uint32_t slot, enum wire_what what);
 // The waiter's client gets `status`.
 void lock_end_waiter(struct machine *m, uint32_t slot, enum wire_status_code status);
 // Grants the lock to the next waiters that can have it. Deletes the lock if it has no claims left.
+// It must be the last step of its command, because later slices may finish it.
 void lock_settle(struct machine *m, uint32_t slot);
+// The same in the middle of a command. False: the slice has ended, and the next one must begin with
+// lock_settle_rest().
+bool lock_settle_some(struct machine *m, uint32_t slot);
+static inline bool lock_settle_rest(struct machine *m) {
+    return m->unfinished.settling == 0 || lock_settle_some(m, m->unfinished.settling);
+}
 
 // together.c
 // Ends this claim and all that wait together with it. The caller must call lock_settle() for the
@@ -91,8 +98,10 @@ uint32_t claim_first_together(const struct machine *m, uint32_t slot);
 void claim_set_flags(struct machine *m, uint32_t slot, uint32_t flags);
 void claim_count_flags(struct machine *m, const struct claim *claim, int32_t sign); // 1 or -1
 void lock_recall_listeners(struct machine *m, uint32_t slot, uint32_t spared_lease);
+bool lock_recall_some(struct machine *m, uint32_t slot); // spares none. False: the slice has ended
 void lock_recall_for_waiters(struct machine *m, uint32_t slot); // if there are any
-// A client wants the lock. `spared_lease` is a slot, or 0.
+// A client wants the lock. `spared_lease` is a slot, or 0. Later slices may finish this, so the rest
+// of the command must neither stop, nor depend on the recall, nor change the lock's holders.
 static inline void lock_recall(struct machine *m, uint32_t slot, uint32_t spared_lease) {
     if (lock_at(m, slot)->has_listeners) lock_recall_listeners(m, slot, spared_lease);
 }
@@ -154,8 +163,8 @@ command_fn lock_force_release;
 command_fn lock_proclaim;
 command_fn lock_expire_waits;
 // Ends all claims of a lease. Their clients get `status`, see struct wire_event. `session` has
-// asked for that, or is 0.
-void lock_end_all_of_lease(struct machine *m, uint32_t lease, enum wire_status_code status,
+// asked for that, or is 0. False: the slice has ended.
+bool lock_end_all_of_lease(struct machine *m, uint32_t lease, enum wire_status_code status,
                            uint64_t session);
 // Warns a holder that another session is about to end its grant, and has named its lease.
 void lock_warn_listener(const struct machine *m, uint32_t holder);
@@ -236,6 +245,18 @@ command_fn lock_open_all;
 const char *lock_check_claims(const struct machine *m, uint32_t slot);
 const char *lease_check_claims(const struct machine *m, uint32_t slot);
 const char *claim_check_together(const struct machine *m, uint32_t slot);
+
+// listing.c. Lists with fewer claims have no cursors.
+#define LIST_CURSOR_MIN 64u
+// The claim at this position among the holders or waiters, which must have that many.
+uint32_t listing_seek(const struct machine *m, uint32_t lock, bool of_holders, uint32_t position);
+// The page that listing_seek() has begun ends before this claim and position. 0: with the list.
+void listing_end_page(const struct machine *m, uint32_t lock, bool of_holders, uint32_t claim,
+                      uint32_t position);
+// For a claim that has just joined a list, or is about to leave it. With the claim, the list has
+// `count` claims, at least LIST_CURSOR_MIN.
+void listing_note_added(struct machine *m, uint32_t slot);
+void listing_note_removal(struct machine *m, uint32_t slot, uint32_t count);
 
 // read_lock.c
 query_fn lock_list_places; // the holders and waiters of all names with a prefix

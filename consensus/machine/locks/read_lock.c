@@ -80,14 +80,10 @@ uint32_t lock_list_claims(const struct machine *m, uint64_t time_ns,
     bool holders = request->op == WIRE_OP_HOLDERS;
     reply->total = holders ? lock->holders : lock->waiters;
     if (request->skip >= reply->total) return 0;
-    uint64_t skip = request->skip;
-    for (uint32_t at = holders ? lock->first_holder : lock->first_waiter;
-         at != 0 && listed < WIRE_ANSWER_MAX / sizeof *out; at = claim_at(m, at)->next) {
-        if (skip > 0)
-            skip--;
-        else
-            out[listed++] = describe_claim(m, time_ns, at);
-    }
+    uint32_t skip = (uint32_t)request->skip, at = listing_seek(m, slot, holders, skip);
+    for (; at != 0 && listed < WIRE_ANSWER_MAX / sizeof *out; at = claim_at(m, at)->next)
+        out[listed++] = describe_claim(m, time_ns, at);
+    listing_end_page(m, slot, holders, at, skip + listed);
     return listed * (uint32_t)sizeof *out;
 }
 

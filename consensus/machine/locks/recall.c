@@ -28,19 +28,52 @@ void claim_set_flags(struct machine *m, uint32_t slot, uint32_t flags) {
     if (awaits_recall(claim)) lock_edit(m, claim->lock)->has_listeners = true;
 }
 
-void lock_recall_listeners(struct machine *m, uint32_t slot, uint32_t spared_lease) {
+static void begin_recall(struct machine *m, uint32_t slot, uint32_t spared_lease) {
+    struct running_recalls *recalls = &m->unfinished.recalls;
     struct lock *lock = lock_edit(m, slot);
+    assert(recalls->count < WIRE_WANTED_MAX);
     lock->has_listeners = false;
-    for (uint32_t at = lock->first_holder; at != 0; at = claim_at(m, at)->next) {
-        const struct claim *holder = claim_at(m, at);
-        if (!awaits_recall(holder)) continue;
-        if (holder->lease == spared_lease) {
-            lock->has_listeners = true;
-            continue;
-        }
-        claim_set_flags(m, at, holder->flags | CLAIM_RECALLED);
-        claim_notify(m, at, WIRE_WANTED);
+    recalls->list[recalls->count++] = (struct running_recall){lock->first_holder, spared_lease};
+}
+
+static void recall_holder(struct machine *m, uint32_t slot, uint32_t spared_lease) {
+    const struct claim *holder = claim_at(m, slot);
+    if (!awaits_recall(holder)) return;
+    if (holder->lease == spared_lease) {
+        lock_edit(m, holder->lock)->has_listeners = true;
+        return;
     }
+    claim_set_flags(m, slot, holder->flags | CLAIM_RECALLED);
+    claim_notify(m, slot, WIRE_WANTED);
+}
+
+// False: the slice has ended.
+static bool run_recalls(struct machine *m) {
+    struct running_recalls *recalls = &m->unfinished.recalls;
+    for (; recalls->done < recalls->count; recalls->done++) {
+        struct running_recall *one = &recalls->list[recalls->done];
+        for (; one->holder != 0; one->holder = claim_at(m, one->holder)->next, m->work++) {
+            if (slice_has_ended(m)) return false;
+            recall_holder(m, one->holder, one->spared_lease);
+        }
+    }
+    recalls->count = recalls->done = 0;
+    return true;
+}
+
+static void continue_recalls(struct machine *m, const struct wire_request *request,
+                             struct machine_reply *reply) {
+    if (!run_recalls(m)) m->unfinished.next = continue_recalls;
+}
+
+void lock_recall_listeners(struct machine *m, uint32_t slot, uint32_t spared_lease) {
+    begin_recall(m, slot, spared_lease);
+    continue_recalls(m, NULL, NULL);
+}
+
+bool lock_recall_some(struct machine *m, uint32_t slot) {
+    if (lock_at(m, slot)->has_listeners) begin_recall(m, slot, 0);
+    return run_recalls(m);
 }
 
 void lock_recall_for_waiters(struct machine *m, uint32_t slot) {

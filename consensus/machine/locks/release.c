@@ -154,17 +154,28 @@ void lock_cancel(struct machine *m, const struct wire_request *request,
     lock_settle(m, slot);
 }
 
-void lock_force_release(struct machine *m, const struct wire_request *request,
-                        struct machine_reply *reply) {
-    uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length);
-    if (slot == 0) return;
-    for (uint32_t at = lock_at(m, slot)->first_holder, next; at != 0; at = next) {
-        next = claim_at(m, at)->next;
+static void continue_force(struct machine *m, const struct wire_request *request,
+                           struct machine_reply *reply) {
+    for (uint32_t at; (at = m->unfinished.held) != 0; m->work++) {
+        if (slice_has_ended(m)) {
+            m->unfinished.next = continue_force;
+            return;
+        }
+        m->unfinished.held = claim_at(m, at)->next;
         if (request->token != 0 && claim_at(m, at)->token != request->token) continue;
         lock_take_away(m, at, WIRE_WHAT_FORCED);
         reply->total++;
     }
-    lock_settle(m, slot);
+    lock_settle(m, m->unfinished.forced_lock);
+}
+
+void lock_force_release(struct machine *m, const struct wire_request *request,
+                        struct machine_reply *reply) {
+    uint32_t slot = lock_find(m, request->mode, request + 1, request->name_length);
+    if (slot == 0) return;
+    m->unfinished.forced_lock = slot;
+    m->unfinished.held = lock_at(m, slot)->first_holder;
+    continue_force(m, request, reply);
 }
 
 // Most holders of an expired lease are gone, and the others have seen its end on their own clocks.
@@ -190,10 +201,11 @@ static void end_holder_of_lease(struct machine *m, uint32_t slot, uint64_t delay
 // Ends the newest claims first. Otherwise, when a lock of this lease becomes free, it could be
 // granted to a claim of the same lease that waits for several locks. Such a claim is newer than the
 // lock. Each claim takes about 100 ns if it is in the CPU's cache.
-void lock_end_all_of_lease(struct machine *m, uint32_t lease, enum wire_status_code status,
+bool lock_end_all_of_lease(struct machine *m, uint32_t lease, enum wire_status_code status,
                            uint64_t session) {
-    uint32_t slot;
-    while ((slot = lease_at(m, lease)->claims) != 0) {
+    if (!lock_settle_rest(m)) return false;
+    for (uint32_t slot; (slot = lease_at(m, lease)->claims) != 0;) {
+        if (slice_has_ended(m)) return false;
         uint32_t lock = claim_at(m, slot)->lock;
         if (claim_at(m, slot)->token == 0) {
             lock_end_waiter(m, slot, status);
@@ -201,44 +213,57 @@ void lock_end_all_of_lease(struct machine *m, uint32_t lease, enum wire_status_c
             tell_holder(m, slot, status, session);
             end_holder_of_lease(m, slot, lease_at(m, lease)->delay_ms);
         }
-        lock_settle(m, lock);
+        m->work++;
+        if (!lock_settle_some(m, lock)) return false;
     }
+    return true;
 }
 
 // ---------------------------------------------------------------- by time
 
-static void expire_wait(struct machine *m, const struct wire_wait_expiry *wait,
-                        uint32_t name_index) {
+// Returns the lock that must be settled, or 0.
+static uint32_t expire_wait(struct machine *m, const struct wire_wait_expiry *wait,
+                            uint32_t name_index) {
     uint32_t slot = claim_find(m, wait->claim, name_index);
-    if (slot == 0) return;
+    if (slot == 0) return 0;
     uint32_t lock = claim_at(m, slot)->lock;
     if (claim_at(m, slot)->until_ns > m->head.time_ns) {
-        if (m->closed_until_ns == 0 || locks_are_closed(m)) return;
+        if (m->closed_until_ns == 0 || locks_are_closed(m)) return 0;
         claim_time_wait(m, slot); // it was due because the locks have opened
-        lock_settle(m, lock);
-        return;
+        return lock;
     }
     bool waits = claim_at(m, slot)->token == 0;
-    if (lock_at(m, lock)->created != wait->lock || claim_lease_id(m, slot) != wait->lease) return;
+    if (lock_at(m, lock)->created != wait->lock || claim_lease_id(m, slot) != wait->lease) return 0;
     if (waits)
         lock_end_waiter(m, slot, WIRE_WAIT_TIMEOUT);
     else if (wait->lease == 0)
         lock_drop_holder(m, slot);
-    lock_settle(m, lock);
+    return lock;
+}
+
+// False: the slice has ended.
+static bool expire_some_waits(struct machine *m, const struct wire_request *request) {
+    const struct wire_wait_expiry *waits = wire_request_value(request);
+    uint32_t *done = &m->unfinished.waits_done;
+    if (!lock_settle_rest(m)) return false;
+    while (*done / WIRE_WANTED_MAX < request->value_length / sizeof *waits) {
+        struct wire_wait_expiry wait;
+        if (slice_has_ended(m)) return false;
+        memcpy(&wait, &waits[*done / WIRE_WANTED_MAX], sizeof wait);
+        uint32_t lock = expire_wait(m, &wait, *done % WIRE_WANTED_MAX);
+        // Locks that were acquired by one ACQUIRE_ALL have the same claim id, and their lock-delays
+        // end together. The order is the same on all nodes.
+        *done += wait.lease == 0 ? 1 : WIRE_WANTED_MAX;
+        m->work += lock != 0;
+        if (lock != 0 && !lock_settle_some(m, lock)) return false;
+    }
+    *done = 0;
+    return true;
 }
 
 void lock_expire_waits(struct machine *m, const struct wire_request *request,
                        struct machine_reply *reply) {
-    const struct wire_wait_expiry *waits = wire_request_value(request);
-    for (uint32_t i = 0; i < request->value_length / sizeof *waits; i++) {
-        struct wire_wait_expiry wait;
-        memcpy(&wait, &waits[i], sizeof wait);
-        // Locks that were acquired by one ACQUIRE_ALL have the same claim id, and their lock-delays
-        // end together. The order is the same on all nodes.
-        uint32_t name_count = wait.lease == 0 ? WIRE_WANTED_MAX : 1;
-        for (uint32_t name_index = 0; name_index < name_count; name_index++)
-            expire_wait(m, &wait, name_index);
-    }
+    if (!expire_some_waits(m, request)) m->unfinished.next = lock_expire_waits;
 }
 
 uint32_t machine_due_waits(struct machine *m, uint64_t time_ns, struct wire_wait_expiry *out,

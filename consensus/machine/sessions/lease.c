@@ -13,6 +13,7 @@
 //
 // A lease ends with all its locks and keys in one entry, after the caches of its keys have gone
 // (locks/cache.c). But an expired lease loses its locks at once, so no reader can delay a failover.
+// That entry can take many slices (machine.h), and m->unfinished.leases says how far it has come.
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
 #include "machine/locks/locks.h"
@@ -104,9 +105,12 @@ void lease_keepalive_many(struct machine *m, const struct wire_request *request,
     reply->renewed_more = renewed[1];
 }
 
-void lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, uint64_t session) {
-    lock_end_all_of_lease(m, slot, status, session);
-    key_delete_all_of_lease(m, slot);
+bool lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, uint64_t session) {
+    if (!lock_end_all_of_lease(m, slot, status, session)) return false;
+    while (lease_at(m, slot)->keys != 0) {
+        if (slice_has_ended(m)) return false;
+        key_destroy(m, lease_at(m, slot)->keys, WIRE_WHAT_ENDED);
+    }
     assert(lease_at(m, slot)->claim_count == 0 && lease_at(m, slot)->key_count == 0 &&
            "the next lease in this slot inherits nothing");
     text_free(m, lease_at(m, slot)->note);
@@ -114,32 +118,77 @@ void lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, u
     owner_charge(m, lease_at(m, slot)->owner, WIRE_QUOTA_LEASES, -1);
     index_remove(&m->leases, index_hash_id(&m->leases, lease_at(m, slot)->id), slot);
     pool_free(&m->pools[TABLE_LEASE], slot);
+    m->work++;
+    return true;
+}
+
+// Finds out whether the end of the lease must wait for caches. False: the slice has ended.
+static bool recall_keys(struct machine *m, uint32_t slot, uint64_t writer) {
+    struct ending_leases *ending = &m->unfinished.leases;
+    if (!ending->has_begun) {
+        ending->has_begun = true;
+        ending->waits = false;
+        ending->key = m->caches != 0 ? lease_at(m, slot)->keys : 0;
+    }
+    for (; ending->key != 0; ending->key = key_at(m, ending->key)->lease_next, m->work++) {
+        if (slice_has_ended(m)) return false;
+        ending->waits |= key_recall(m, writer, ending->key, slot);
+    }
+    return true;
+}
+
+static bool end_revoked_lease(struct machine *m, const struct wire_request *request,
+                              struct machine_reply *reply) {
+    uint32_t slot = m->unfinished.leases.slots[0];
+    if (!recall_keys(m, slot, cache_writer_of(reply))) return false;
+    if (m->unfinished.leases.waits) {
+        cache_postpone(reply);
+        return true;
+    }
+    if (lease_at(m, slot)->owner != m->owner) m->foreign = request->lease; // even if it has none
+    return lease_end(m, slot, WIRE_NO_LEASE, request->session);
+}
+
+static void continue_revoke(struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply) {
+    if (end_revoked_lease(m, request, reply))
+        m->unfinished.leases.has_begun = false;
+    else
+        m->unfinished.next = continue_revoke;
 }
 
 void lease_revoke(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
-    uint32_t slot;
-    reply->status = access_use_lease(m, request->lease, &slot);
-    if (reply->status != WIRE_OK) return;
-    if (key_recall_all_of_lease(m, cache_writer_of(reply), slot)) {
-        cache_postpone(reply);
-        return;
-    }
-    if (lease_at(m, slot)->owner != m->owner) m->foreign = request->lease; // even if it has none
-    lease_end(m, slot, WIRE_NO_LEASE, request->session);
+    reply->status = access_use_lease(m, request->lease, &m->unfinished.leases.slots[0]);
+    if (reply->status == WIRE_OK) continue_revoke(m, request, reply);
 }
 
-static void end_dead_lease(struct machine *m, uint32_t slot, struct machine_reply *reply) {
+static bool end_dead_lease(struct machine *m, uint32_t slot, struct machine_reply *reply) {
     const struct lease *lease = lease_at(m, slot);
     uint64_t writer = cache_writer(lease->id, 0);
-    if (key_recall_all_of_lease(m, writer, slot)) {
-        lock_end_all_of_lease(m, slot, WIRE_LEASE_EXPIRED, 0);
+    if (!recall_keys(m, slot, writer)) return false;
+    if (m->unfinished.leases.waits) {
+        if (!lock_end_all_of_lease(m, slot, WIRE_LEASE_EXPIRED, 0)) return false;
         wheel_put(&m->lease_wheel, slot, key_expiry_again_ns(m, lease->deadline_ns));
         cache_postpone(reply);
-        return;
+        return true;
     }
     if (m->writers.used != 0) cache_end_wait(m, writer);
-    lease_end(m, slot, WIRE_LEASE_EXPIRED, 0);
+    return lease_end(m, slot, WIRE_LEASE_EXPIRED, 0);
+}
+
+static void continue_expiry(struct machine *m, const struct wire_request *request,
+                            struct machine_reply *reply) {
+    struct ending_leases *ending = &m->unfinished.leases;
+    for (; ending->done < ending->count; ending->done++, ending->has_begun = false) {
+        uint32_t slot = ending->slots[ending->done];
+        if (!pool_is_live(&m->pools[TABLE_LEASE], slot)) continue; // the list names it twice
+        if (slice_has_ended(m) || !end_dead_lease(m, slot, reply)) {
+            m->unfinished.next = continue_expiry;
+            return;
+        }
+    }
+    ending->count = ending->done = 0;
 }
 
 // All these leases are dead before the first one ends. Otherwise a pausable lease could get a lock
@@ -147,7 +196,7 @@ static void end_dead_lease(struct machine *m, uint32_t slot, struct machine_repl
 void lease_expire(struct machine *m, const struct wire_request *request,
                   struct machine_reply *reply) {
     const struct wire_expiry *expiries = wire_request_value(request);
-    uint32_t dead[WIRE_VALUE_MAX / sizeof *expiries], count = 0;
+    struct ending_leases *dead = &m->unfinished.leases;
     assert(request->value_length <= WIRE_VALUE_MAX);
     for (uint32_t i = 0; i < request->value_length / sizeof *expiries; i++) {
         struct wire_expiry expiry;
@@ -158,16 +207,16 @@ void lease_expire(struct machine *m, const struct wire_request *request,
         if (lease->renewals != expiry.renewals && !lease_is_pausable(m, lease)) continue;
         if (lease_end_ns(m, lease) > m->head.time_ns) continue;
         lease_edit(m, slot)->renewals &= LEASE_PAUSABLE - 1;
-        dead[count++] = slot;
+        dead->slots[dead->count++] = slot;
     }
-    for (uint32_t i = 0; i < count; i++) // the list may name a lease twice
-        if (pool_is_live(&m->pools[TABLE_LEASE], dead[i])) end_dead_lease(m, dead[i], reply);
+    continue_expiry(m, request, reply);
 }
 
 uint32_t machine_due_leases(struct machine *m, uint64_t time_ns, struct wire_expiry *out,
                             uint32_t max) {
-    uint32_t count = 0, slot, budget = MACHINE_WHEEL_BUDGET;
-    while (count < max && (slot = wheel_pop(&m->lease_wheel, time_ns, &budget)) != 0) {
+    uint32_t count = 0, weight = 0, slot, budget = MACHINE_WHEEL_BUDGET;
+    while (count < max && weight < m->slice &&
+           (slot = wheel_pop(&m->lease_wheel, time_ns, &budget)) != 0) {
         if (!pool_is_live(&m->pools[TABLE_LEASE], slot)) continue;
         const struct lease *lease = lease_at(m, slot);
         uint64_t end_ns = max_u64(lease_end_ns(m, lease), lease_spared_until_ns(m, lease, time_ns));
@@ -175,6 +224,7 @@ uint32_t machine_due_leases(struct machine *m, uint64_t time_ns, struct wire_exp
             wheel_put(&m->lease_wheel, slot, end_ns);
             continue;
         }
+        weight += lease_weight(lease);
         out[count++] = (struct wire_expiry){.lease = lease->id, .renewals = lease->renewals};
         wheel_put(&m->lease_wheel, slot, time_ns + MACHINE_RETRY_NS);
     }

@@ -282,6 +282,35 @@ static void reply_from_cache(struct machine *m, const struct wire_request *reque
     reply_cached_value(m, request, cached, reply);
 }
 
+__attribute__((always_inline)) static inline void cache_reply(struct machine *m,
+                                                              struct session *session,
+                                                              const struct wire_request *request,
+                                                              const struct machine_reply *reply) {
+    uint64_t sequence = request->sequence;
+    struct cached_reply *cached = &session->replies[sequence % WIRE_SESSION_WINDOW];
+    uint64_t *executed = &session->executed[sequence % WIRE_SESSION_WINDOW];
+    if (sequence > session->highest) session->highest = sequence;
+    if (m->writers.used != 0) {
+        if (reply->status == WIRE_BUSY) { // it waits for caches, and its retry is a new command
+            *cached = (struct cached_reply){0};
+            *executed = 0;
+            return;
+        }
+        cache_end_wait(m, cache_writer_of(reply));
+    }
+    *cached = (struct cached_reply){
+        .sequence = sequence,
+        .token = reply->token,
+        .amount = reply->amount,
+        .op = request->op,
+        .status = reply->status,
+        .detail = reply->detail,
+        .command = command_mark(m),
+    };
+    if (machine_has(m, FEATURE_RETRY_NUMBERS)) *executed = m->number;
+    cache_value(m, request, reply, cached);
+}
+
 void session_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
                  command_fn *execute) {
     uint32_t slot = session_find(m, request->session);
@@ -309,26 +338,12 @@ void session_run(struct machine *m, const struct wire_request *request, struct m
     }
     free_cached_value(m, cached); // before the command is executed, which may need the pieces
     execute(m, request, reply);
-    if (sequence > session->highest) session->highest = sequence;
-    if (m->writers.used != 0) {
-        if (reply->status == WIRE_BUSY) { // it waits for caches, and its retry is a new command
-            *cached = (struct cached_reply){0};
-            *executed = 0;
-            return;
-        }
-        cache_end_wait(m, cache_writer_of(reply));
-    }
-    *cached = (struct cached_reply){
-        .sequence = sequence,
-        .token = reply->token,
-        .amount = reply->amount,
-        .op = request->op,
-        .status = reply->status,
-        .detail = reply->detail,
-        .command = command_mark(m),
-    };
-    if (machine_has(m, FEATURE_RETRY_NUMBERS)) *executed = m->number;
-    cache_value(m, request, reply, cached);
+    if (m->unfinished.next == NULL) cache_reply(m, session, request, reply);
+}
+
+void session_finish(struct machine *m, const struct wire_request *request,
+                    const struct machine_reply *reply) {
+    cache_reply(m, session_touch(m, session_find(m, request->session)), request, reply);
 }
 
 bool session_run_fast_path(struct machine *restrict m, const struct wire_request *restrict request,

@@ -13,7 +13,10 @@
 // or with a sequence below the session's window, are refused.
 void session_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply,
                  command_fn *execute);
-// The same for a request of a pack that wire_request_is_plain_lock(), if the request is new and can
+// Caches the reply to a command that was unfinished at the end of session_run().
+void session_finish(struct machine *m, const struct wire_request *request,
+                    const struct machine_reply *reply);
+// Like session_run(), for a request of a pack that wire_request_is_plain_lock(), if the request is new and can
 // take a fast path of locks/. False: it cannot, and nothing has changed.
 bool session_run_fast_path(struct machine *m, const struct wire_request *request,
                            uint32_t name_hash, struct machine_reply *reply);
@@ -45,8 +48,11 @@ command_fn lease_keepalive;
 command_fn lease_keepalive_many;
 command_fn lease_revoke;
 command_fn lease_expire;
-// `status` and `session` are those of lock_end_all_of_lease().
-void lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, uint64_t session);
+// `status` and `session` are those of lock_end_all_of_lease(). False: the slice has ended.
+bool lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, uint64_t session);
+static inline uint32_t lease_weight(const struct lease *lease) { // see machine_weigh()
+    return 1 + lease->key_count + lease->claim_count;
+}
 void lease_index(struct machine *m, uint32_t slot);
 
 // outage.c. An outage is a gap in the log's times. It delays the end of *pausable* leases.

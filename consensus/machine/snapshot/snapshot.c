@@ -20,7 +20,7 @@ struct machine_part machine_snapshot_begin(struct machine *m, const struct machi
     struct snapshot_out *out = &m->out;
     assert(!out->active);
     assert(!m->in.active && "the state is not half restored");
-    assert(m->unsettled == 0 && "no entry is half applied");
+    assert(m->unsettled == 0 && !machine_is_unfinished(m) && "no entry is half applied");
     *out = (struct snapshot_out){.active = true};
     out->header.format = format_of(m->cluster.level);
     out->cluster = m->cluster;

@@ -64,6 +64,8 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     struct machine *m = memory;
     uint8_t *at = (uint8_t *)memory + carve_bytes(sizeof *m);
     m->capacity = *limits;
+    m->slice = m->slice_end = SLICE_ENDLESS;
+    m->cursors = &m->cursor_space;
     pool_create(&m->pools[TABLE_SESSION], limits->sessions, sizeof(struct session), &at);
     pool_create(&m->pools[TABLE_LEASE], limits->leases, sizeof(struct lease), &at);
     pool_create(&m->pools[TABLE_LOCK], limits->locks, sizeof(struct lock), &at);

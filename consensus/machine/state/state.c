@@ -10,7 +10,24 @@ void machine_set_journal(struct machine *m, struct journal *journal) {
     m->journal = journal;
 }
 
+void machine_set_slice(struct machine *m, uint32_t work) {
+    assert(work > 0);
+    m->slice = work;
+}
+
+static void drop_unfinished_entry(struct machine *m) {
+    while (m->unsettled != 0 && m->unsettled != UINT32_MAX) {
+        uint32_t lock = m->unsettled;
+        m->unsettled = m->unsettled_next[lock];
+        m->unsettled_next[lock] = 0;
+    }
+    m->unsettled = 0;
+    m->unfinished = (struct unfinished_entry){0};
+}
+
 void machine_clear(struct machine *m) {
+    drop_unfinished_entry(m);
+    memset(m->cursors->all, 0, sizeof m->cursors->all);
     // Most of the time goes into the indexes, and those of an unused pool are empty.
     if (m->pools[TABLE_LEASE].high > 0) index_clear(&m->leases);
     if (m->pools[TABLE_LOCK].high > 0) index_clear(&m->locks);
@@ -62,8 +79,14 @@ void machine_clear(struct machine *m) {
 enum machine_fault machine_fault(const struct machine *m) {
     return m->fault;
 }
+bool machine_is_unfinished(const struct machine *m) {
+    return m->unfinished.next != NULL;
+}
+uint64_t machine_work(const struct machine *m) {
+    return m->work + m->cursors->passed / 16; // a skipped claim is only read
+}
 uint64_t machine_applied(const struct machine *m) {
-    return m->head.applied;
+    return m->head.applied - machine_is_unfinished(m);
 }
 uint64_t machine_time(const struct machine *m) {
     return m->head.time_ns;
@@ -104,7 +127,8 @@ uint32_t machine_room_kib(const struct machine *m) {
     return m->cluster.room_kib;
 }
 uint64_t machine_number(const struct machine *m) {
-    return m->number;
+    if (!machine_is_unfinished(m)) return m->number;
+    return m->number - (m->unfinished.is_packed ? m->pack.next : 1);
 }
 
 // The base of all tokens and revisions. Packs raise the field first_number, but not this base.

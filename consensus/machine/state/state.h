@@ -134,7 +134,26 @@ struct key_change {
     uint8_t sum[TEXT_NUMBER_MAX];
 };
 
-// Only apply/ uses the next two structs. They are not part of the replicated state.
+// Only apply/ uses the next three structs. They are not part of the replicated state.
+struct commit {     // a running COMMIT (guards, then actions). Its steps are in m->commit
+    uint32_t stamp; // identifies the sender
+    uint32_t count, guards, elses; // all steps, guards, and else-actions
+    uint32_t first, end;           // the steps of the branch that runs
+    uint32_t failed;               // first failed guard, or WIRE_NONE_FAILED
+    uint32_t count_max, bytes;     // most steps allowed; their size so far
+    uint32_t uploads[WIRE_STEP_UPLOADS_MAX], upload_count; // slots of the uploads of its steps
+    uint32_t mask;                                         // size - 1 of m->commit->names
+    uint32_t result_bytes;                                 // so far
+    bool has_results;                                      // not WIRE_COMMIT_PLAIN
+    bool pins;                                             // its GETs keep large values readable
+    bool has_uploads;                                      // for values or operands
+    // Where the next slice continues.
+    enum commit_stage : uint8_t { COMMIT_GUARDS, COMMIT_RECALLS, COMMIT_ACTIONS } stage;
+    uint32_t step;
+    struct tree_span span;   // the rest of that step's range. No keys: the step has not begun
+    uint32_t guarded;        // keys in the ranges of all guards so far
+    uint32_t changed, total; // keys that the step has changed, and all steps before it
+};
 struct commit_step {
     const struct wire_step *step;
     uint32_t hash;            // of the name that an action changes
@@ -142,7 +161,9 @@ struct commit_step {
     struct key_change change; // of such an action, once it is planned
 };
 struct commit_space {
-    uint64_t denied; // number of the last entry with a denied step
+    struct commit running;
+    _Alignas(8) uint8_t own_steps[WIRE_VALUE_MAX]; // those in the request itself
+    uint64_t denied;                               // number of the last entry with a denied step
     char denied_name[WIRE_NAME_MAX];
     uint8_t denied_length;
     struct commit_step steps[WIRE_LONG_STEPS_MAX];
@@ -171,6 +192,50 @@ struct running_pack { // an entry with several commands. apply/machine.c changes
     struct wire_pack read;                    // the unpacked commands
 };
 static_assert(WIRE_PACK_COMMANDS <= 64, "each command has a bit");
+
+// The function of a command, which operations.def names. It sets `reply`, whose status is WIRE_OK
+// before.
+typedef void command_fn(struct machine *m, const struct wire_request *request,
+                        struct machine_reply *reply);
+
+// What an entry keeps between its slices (machine.h). It is not replicated. Fields that are not
+// copies or lists are 0 between entries.
+struct unfinished_entry {
+    command_fn *next; // continues the command
+    // locks/ changes these.
+    uint32_t settling;          // the lock at which lock_settle_some() has stopped
+    uint32_t forced_lock, held; // FORCE_RELEASE: the lock, and the next of its holders
+    uint32_t waits_done;        // EXPIRE_WAITS: WIRE_WANTED_MAX for each wait in its list
+    struct running_recalls {    // one for each lock of the command
+        uint32_t count, done;
+        struct running_recall {
+            uint32_t holder, spared_lease; // the next holder to ask
+        } list[WIRE_WANTED_MAX];
+    } recalls;
+    struct ending_leases { // sessions/ changes this
+        uint32_t count, done;
+        uint32_t key;          // of the next lease: the next key whose caches are recalled
+        bool has_begun, waits; // that lease's end; for a cache
+        uint32_t slots[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
+    } leases;
+    // apply/ changes these.
+    bool is_packed;
+    struct machine_reply reply;
+    _Alignas(8) uint8_t command[WIRE_COMMAND_MAX];
+};
+
+// Where the last pages of long lists of holders or waiters have ended: see locks/listing.c.
+#define LIST_CURSORS 16u
+struct list_cursors {
+    uint64_t passed; // claims that listings have skipped
+    uint32_t uses;
+    struct list_cursor {
+        uint32_t lock; // 0: the cursor is free
+        uint32_t claim, position;
+        uint32_t used; // `uses` at its last use
+        bool of_holders;
+    } all[LIST_CURSORS];
+};
 
 #define LARGE_PARTS_MAX (WIRE_LARGE_MAX / WIRE_VALUE_MAX)
 
@@ -229,12 +294,15 @@ struct machine {
 
     // The entry that is being applied.
     uint64_t term;
-    uint32_t owner;                             // the number of its sender's identity
-    uint64_t foreign;                           // another identity's lease that it has used, or 0
-    uint64_t entry_hash;                        // of its bytes; 0 at level 0. In a pack: a mark
+    uint32_t owner;                  // the number of its sender's identity
+    uint64_t foreign;                // another identity's lease that it has used, or 0
+    uint64_t entry_hash;             // of its bytes; 0 at level 0. In a pack: a mark
+    uint64_t work, slice_end, slice; // the present slice ends at this amount of work
+    struct unfinished_entry unfinished;
     _Alignas(8) uint8_t answer[WIRE_VALUE_MAX]; // value of the reply
     struct running_pack pack;
-    struct machine_writers writers;     // replicated
+    struct list_cursors *cursors, cursor_space; // a pointer, because reads move the cursors
+    struct machine_writers writers;             // replicated
     struct snapshot_link stored;        // of the last stored part, with its own index as `previous`
     bool unstored;                      // another part has begun since then
     struct wire_members members;        // version 0: there are none
@@ -250,6 +318,14 @@ struct machine {
     struct snapshot_out out;
     struct snapshot_in in;
 };
+
+// A loop whose length depends on the state asks this before each step, and adds the step to m->work.
+// If the answer is true, its command sets m->unfinished.next and returns. A function that may stop
+// in that way returns false if it has, and the next slice calls it again.
+static inline bool slice_has_ended(const struct machine *m) {
+    return m->work >= m->slice_end;
+}
+#define SLICE_ENDLESS (1ull << 62)
 
 // Is there such an object? The slot may be any number.
 static inline bool table_has(const struct machine *m, enum machine_table table, uint32_t slot) {
@@ -307,10 +383,8 @@ static inline uint64_t needed_bytes(const struct machine *m) {
 // Functions take slots of objects, and return 0 if there is no such object. *_index() adds a
 // restored object to the indexes and wheels.
 
-// The functions that operations.def names. They set `reply`, whose status is WIRE_OK before. A query
-// writes at most WIRE_ANSWER_MAX bytes to `out`, and returns their number.
-typedef void command_fn(struct machine *m, const struct wire_request *request,
-                        struct machine_reply *reply);
+// Like a command_fn, for a read. It writes at most WIRE_ANSWER_MAX bytes to `out`, and returns their
+// number.
 typedef uint32_t query_fn(const struct machine *m, uint64_t time_ns,
                           const struct wire_request *request, struct machine_reply *reply,
                           void *out);

@@ -148,14 +148,39 @@ static void keep_record(struct lab *lab, uint8_t type, const void *data, uint32_
     lab->records[lab->record_count++] = record;
 }
 
+static uint32_t objects_of(const struct lab *lab) {
+    return machine_sizes(lab->machine).keys + machine_sizes(lab->machine).claims;
+}
+
+static void note_slice(struct lab *lab, uint32_t objects, uint64_t work) {
+    lab->slices++;
+    lab->most_gone = max_u32(lab->most_gone, objects - min_u32(objects, objects_of(lab)));
+    lab->most_work = max_u32(lab->most_work, (uint32_t)(machine_work(lab->machine) - work));
+}
+
 struct machine_reply lab_apply_raw(struct lab *lab, uint8_t type, const void *data,
                                    uint32_t length) {
+    struct machine *m = lab->machine;
     struct machine_reply reply;
+    uint64_t number = machine_number(m), hash = machine_hash(m), work = machine_work(m);
+    uint32_t objects = objects_of(lab);
+    void *copy = data != NULL ? memcpy(malloc(length + 1), data, length) : NULL;
     memset(&reply, 0xa5, sizeof reply); // every field must be set
-    lab->notice_count = 0;
+    lab->notice_count = lab->slices = lab->most_gone = lab->most_work = 0;
     lab->events_from = lab->journal.last;
-    lab->index = machine_applied(lab->machine) + 1;
-    machine_apply(lab->machine, lab->index, lab->term, lab->time_ns, type, data, length, &reply);
+    lab->index = machine_applied(m) + 1;
+    machine_set_slice(m, lab->slice ?: (lab->index + lab->silent) % 2 == 0 ? 1 : UINT32_MAX);
+    machine_apply(m, lab->index, lab->term, lab->time_ns, type, copy, length, &reply);
+    if (copy != NULL) explicit_bzero(copy, length); // later slices must not need it
+    free(copy);
+    for (note_slice(lab, objects, work); reply.unfinished; note_slice(lab, objects, work)) {
+        assert_true(machine_is_unfinished(m) && machine_applied(m) == lab->index - 1);
+        assert_true(machine_number(m) == number && machine_hash(m) == hash);
+        objects = objects_of(lab);
+        work = machine_work(m);
+        (void)machine_resume(m, &reply);
+    }
+    machine_set_slice(m, lab->slice ?: UINT32_MAX);
     return reply;
 }
 

@@ -7,6 +7,7 @@
 //   - the slot of a waiting claim belongs to this claim only, until its notice. The data plane has
 //     a table of addresses with the same slots;
 //   - machine_check_locks() finds nothing wrong;
+//   - slices change nothing, and between them the machine tells the index before the entry;
 //   - every command passes wire_request_check() first, as in a leader.
 //
 // The tests are written from machine.h, conclave_wire.h and docs/reference/semantics.md, not from
@@ -80,6 +81,9 @@ struct lab {
     uint64_t term;
     uint64_t time_ns; // of the next entry
     bool silent;      // keeps no records (for machines that follow another one)
+    uint32_t slice;   // 0: every other entry runs in the shortest slices, and followers alternate
+    uint32_t slices;  // of the newest entry
+    uint32_t most_gone, most_work; // in one of these: keys and claims, and work
     // Notices of the newest entry.
     struct machine_notice notices[LAB_NOTICES];
     uint32_t notice_count;
