@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "bft/bft_protocol.h"
+#include "core/work_ahead.h"
 #include "members.h"
 #include "raft/raft_protocol.h"
 
@@ -21,6 +22,8 @@ bool stage_consensus_create(struct stage_consensus *stage, const struct node_opt
     void *memory = node_memory_reserve(&core->memory, machine_bytes(&o->limits), true, error);
     if (memory == NULL) return false;
     stage->machine = machine_create(memory, &o->limits);
+    if (o->slice_work == 0) core->options.slice_work = NODE_SLICE_WORK;
+    machine_set_slice(stage->machine, core->options.slice_work);
     stage->protocol = o->bft.keys != NULL ? &bft_protocol : &raft_protocol;
     stage->context = stage->protocol->create(stage, error);
     if (stage->context == NULL) return false;

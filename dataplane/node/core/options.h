@@ -97,6 +97,7 @@ struct node_options {
     uint32_t log_entries;
     uint32_t log_bytes;
     uint32_t window_entries; // commands that a follower may have not acknowledged yet
+    uint32_t slice_work;     // see work_ahead.h. 0: NODE_SLICE_WORK, which only tests change
     uint64_t pause_ns;  // a longer gap between rounds means that the node stood still. 0: never
     uint64_t answer_ns; // a leader's time to answer a follower that suspects it. 0: none asks
     uint64_t late_ns;   // an acknowledgement is late after this. 0: no follower is deferred

@@ -130,7 +130,8 @@ void reports_step(struct reports *reports) {
         ask_member(reports, peer);
     }
     note_commits(reports);
-    if (!reports->core->restoring) key_copier_step(reports->copier, reports->machine);
+    if (!reports->core->restoring && !machine_is_unfinished(reports->machine))
+        key_copier_step(reports->copier, reports->machine);
     known->made_ns = reports->core->now_ns;
     known->waits = *service_waits(reports->service);
     published_write(reports->published, known,

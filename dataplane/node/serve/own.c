@@ -17,6 +17,8 @@ static void propose_expiries(struct service *service, uint16_t op, const void *d
     struct wire_request *request = count > 0 ? service_propose_own(service, op, bytes) : NULL;
     if (request == NULL) return; // the machine returns them again after MACHINE_RETRY_NS
     memcpy(request + 1, due, bytes);
+    work_ahead_add(&service->work.expiries, service->core, service->machine,
+                   max_u32(count, machine_weigh(service->machine, request)));
     core_count(service->core, CONSENSUS_COUNT_EXPIRIES, count);
 }
 
@@ -41,8 +43,14 @@ static void expire_keys(struct service *service, uint64_t time_ns) {
     propose_expiries(service, WIRE_OP_EXPIRE_KEYS, due, bytes, count);
 }
 
+uint64_t service_expiry_due_ns(const struct service *service) {
+    if (work_ahead_is_full(&service->work.expiries, service->core, service->machine))
+        return UINT64_MAX;
+    return machine_next_due(service->machine);
+}
+
 void service_expire(struct service *service, uint64_t time_ns) {
-    if (machine_next_due(service->machine) > time_ns) return;
+    if (service_expiry_due_ns(service) > time_ns) return;
     expire_leases(service, time_ns);
     expire_waits(service, time_ns);
     expire_keys(service, time_ns);

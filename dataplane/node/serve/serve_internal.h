@@ -6,6 +6,7 @@
 //   events.c    repeats events                waits.c    the locks that are waited for longest
 //   subscribers.c  clients that want to hear of the next leader
 //   renewers.c     where the holders of grants are now
+//   work.c         weighs commands, and times long entries
 //
 // A *stamp* is no time: it is the number for a sender's identity, in a request's head.flags.
 #ifndef CONCLAVE_NODE_SERVE_INTERNAL_H
@@ -113,6 +114,18 @@ struct log_question { // would an entry that is not applied yet revoke this call
     uint64_t applied, last, last_term, stamp, issued_s, fingerprint;
 };
 
+#define WEIGHED_UPLOADS 256u
+
+struct service_work {
+    struct work_ahead expiries;
+    uint64_t began_ns;      // of the unfinished entry
+    uint64_t index;         // of that entry
+    struct weighed_upload { // the ranges in uploads of steps. A collision only loses an estimate
+        uint64_t id;
+        uint32_t weight;
+    } uploads[WEIGHED_UPLOADS];
+};
+
 struct service {
     struct core *core;
     struct machine *machine;
@@ -132,6 +145,7 @@ struct service {
     struct subscribers subscribers;
     struct service_events events;
     uint64_t notify_ns; // these two send nothing more before this time
+    struct service_work work;
     struct reporting reporting;
     struct wait_search search;
     struct log_question checked; // the last one, cached

@@ -6,6 +6,7 @@
 #ifndef CONCLAVE_NODE_SERVE_PROTOCOL_H
 #define CONCLAVE_NODE_SERVE_PROTOCOL_H
 
+#include "core/work_ahead.h"
 #include "operations.h"
 #include "serve.h"
 
@@ -112,10 +113,21 @@ void service_excuse_old_stamp(struct service *service, const struct wire_request
 // Proposes a command with a value of `bytes` bytes, which the caller writes. NULL: the log is full,
 // or this round already has enough such commands.
 struct wire_request *service_propose_own(struct service *service, uint16_t op, uint32_t bytes);
-void service_expire(struct service *service, uint64_t time_ns);   // proposes what is due
+void service_expire(struct service *service, uint64_t time_ns); // proposes what is due
+// The cluster time from which service_expire() has work. UINT64_MAX: none, or entries come first.
+uint64_t service_expiry_due_ns(const struct service *service);
 void service_propose_limits(struct service *service);             // those of this node
 bool service_propose_level(struct service *service, uint32_t to); // false: the log has no room
 void service_propose_state_limit(struct service *service, uint32_t kib); // or ROOM_UNLIMITED
+
+// ---- Work (work_ahead.h)
+
+// Like machine_weigh(), but the steps that were uploaded count for their commit.
+uint32_t service_weigh(struct service *service, const struct wire_request *request);
+void service_stepped(struct service *service); // the round's proposals are in the log
+// Call this after an entry, or its last slice, that has done this much work in the present round.
+void service_time_entry(struct service *service, uint64_t work);
+void service_note_unfinished(struct service *service); // after each other slice
 
 // ---- Committed entries, and reads
 

@@ -234,6 +234,7 @@ static void send_watch_answer(struct watches *watches, bool leads, struct watch_
 
 uint32_t watches_answer(struct watches *watches, bool leads) {
     if (watch_table_is_empty(&watches->table) || watches->core->restoring) return 0;
+    if (machine_is_unfinished(watches->machine)) return 0;
     uint64_t applied = machine_number(watches->machine);
     watches->table.touched = machine_changes(watches->machine).touched;
     uint32_t work = watch_table_look(&watches->table, applied, watches->core->now_ns),

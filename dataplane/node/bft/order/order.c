@@ -37,6 +37,8 @@ enum order_verdict order_submit(struct order *order, uint64_t endpoint,
     bool is_asked_for = slot->holders != 0;
     if (!slot_begin_wait(order, slot)) return ORDER_FULL;
     slot->delay_ns = options.delay_ns;
+    slot->weight = options.weight;
+    slot->has_waited = false;
     if (is_asked_for)
         broadcast_count_holders(order, slot);
     else if (speed_wants_proof(order))
@@ -151,6 +153,7 @@ void order_step(struct order *order) {
 
 void order_stepped(struct order *order) {
     if (order->io->effects.refused) primary_doubt_clients(order);
+    work_ahead_stepped(&order->primary.heavy, order->core);
     if (order->core->restoring) return;
     scan_log(order);
     follow_view(order);

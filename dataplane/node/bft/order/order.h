@@ -36,8 +36,11 @@ enum order_verdict {
 };
 
 struct order_options {
-    uint64_t delay_ns; // how long a try-acquire may wait for kept locks to be returned
-    bool declined;     // this node refuses the request, but would vote for it
+    // How long a try-acquire may wait for kept locks to be returned, or a heavy command for earlier
+    // ones.
+    uint64_t delay_ns;
+    uint32_t weight; // see work_ahead.h
+    bool declined;   // this node refuses the request, but would vote for it
 };
 
 // After ORDER_ANSWERED, *answer is valid until the next call.

@@ -9,6 +9,7 @@
 #include <sys/queue.h>
 
 #include "containers/index.h"
+#include "core/work_ahead.h"
 #include "order.h"
 
 enum slot_state {
@@ -30,6 +31,8 @@ struct slot {
     uint64_t arrived_ns, wanted_ns, due_ns; // wanted: last sent by its client. due: of its timer
     uint64_t broadcast_ns; // when 2 f + 1 nodes had broadcast the request. 0: not yet
     uint64_t delay_ns;     // as in order_options
+    uint32_t weight;       // the same
+    bool has_waited;       // for heavy commands before it
     uint64_t excused_ns;   // speed_excused_ns() when the request arrived
     uint64_t number;       // of the last applied entry, when the request arrived or was applied
     uint16_t holders;      // the voters whose copies have arrived
@@ -87,10 +90,11 @@ struct order_owner {                 // what the primary knows of an identity
 };
 
 struct order_primary {
-    struct slot_list ready, delayed, proposed; // delayed: tries that wait for kept locks
+    struct slot_list ready, delayed, proposed; // delayed: see order_options.delay_ns
     uint64_t seen;                             // the applied index at the last look at `delayed`
     uint64_t delayed_ns;                       // when the next look is due
-    uint32_t count, weight;                    // of `entries`, the next batch
+    struct work_ahead heavy;
+    uint32_t count, weight; // of `entries`, the next batch
     struct raft_entry entries[BFT_BATCH_ENTRIES];
     _Alignas(8) uint8_t own[ORDER_OWN_MAX][WIRE_COMMAND_MAX];
     struct order_owner owners[ORDER_OWNERS];

@@ -111,8 +111,19 @@ void *order_own_entry(struct order *order, uint8_t type, uint32_t length) {
                                                                          : NULL;
 }
 
-// Tries wait until the keepers have given their locks back, as in raft/serve/tries.c.
-static void release_tries(struct order *order) {
+// Tries wait until the keepers have given their locks back, as in raft/serve/tries.c. Heavy commands
+// wait until earlier ones have been applied.
+static bool must_wait(struct order *order, struct slot *slot) {
+    if (slot->weight == 0)
+        return machine_try_meets_keepers(order->machine, slot->request, slot->number, false);
+    if (slot->weight < work_heavy_weight(order->core) ||
+        !work_ahead_is_full(&order->primary.heavy, order->core, order->machine))
+        return false;
+    core_count(order->core, CONSENSUS_COUNT_HEAVY_WAITS, !slot->has_waited);
+    return slot->has_waited = true;
+}
+
+static void release_delayed(struct order *order) {
     struct order_primary *primary = &order->primary;
     uint64_t now_ns = order->core->now_ns;
     if (primary->seen == machine_applied(order->machine) && now_ns < primary->delayed_ns) return;
@@ -121,18 +132,20 @@ static void release_tries(struct order *order) {
     for (struct slot *slot = TAILQ_FIRST(&primary->delayed), *next; slot != NULL; slot = next) {
         uint64_t until_ns = slot->arrived_ns + slot->delay_ns;
         next = TAILQ_NEXT(slot, in_queue);
-        if (now_ns < until_ns &&
-            machine_try_meets_keepers(order->machine, slot->request, slot->number, false))
+        if (now_ns < until_ns && must_wait(order, slot)) {
             primary->delayed_ns = min_u64(primary->delayed_ns, until_ns);
-        else
-            slot_queue(slot, &primary->ready);
+            continue;
+        }
+        if (slot->weight >= work_heavy_weight(order->core))
+            work_ahead_add(&primary->heavy, order->core, order->machine, slot->weight);
+        slot_queue(slot, &primary->ready);
     }
 }
 
 void primary_step(struct order *order) {
     struct order_primary *primary = &order->primary;
     uint32_t room = bft_room(order->bft);
-    release_tries(order);
+    release_delayed(order);
     for (struct slot *slot; (slot = TAILQ_FIRST(&primary->ready)) != NULL;) {
         if (backups_may_lack(order, slot)) { // the doubt has begun after it had arrived
             slot_queue(slot, NULL);

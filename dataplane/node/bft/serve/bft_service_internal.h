@@ -13,7 +13,8 @@ struct bft_maintenance {
     uint64_t view;          // of the last tick that this node has proposed
     uint64_t ticked_ns;     // when it proposed that tick
     uint64_t next_raise_ns; // no higher level or limits are proposed before this time
-    uint64_t awaited;  // index of the last checkpoint or state limit that it proposed in `view`
+    uint64_t awaited; // index of the last checkpoint or state limit that it proposed in `view`
+    uint64_t excused_until_ns; // the primary is known to be busy with expiries until then
     uint64_t watch_ns; // when a backup next looks for commands that the primary has left out
 };
 
@@ -39,5 +40,9 @@ void bft_service_health(const void *context, struct wire_health *health);
 struct wire_progress bft_service_progress(const void *context, const struct wire_members *table,
                                           uint32_t voter);
 bool bft_service_is_silent(const void *context, const struct wire_members *table, uint32_t voter);
+
+// ---- maintenance.c
+
+void bft_service_note_expiries(struct bft_service *service, uint64_t work); // that were applied
 
 #endif

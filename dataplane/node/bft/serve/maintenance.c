@@ -3,6 +3,7 @@
 
 #define RAISE_AGAIN_NS       (10 * SECOND_NS)
 #define RAISE_AGAIN_TIMEOUTS 64u // if that is longer
+#define EXCUSE_NS_MAX        SECOND_NS
 
 // A faulty node can make the backups refuse a higher level or higher limits, and that costs the
 // primary its tenure. So the primary seldom tries, and only if the last view has worked. Otherwise
@@ -80,12 +81,21 @@ static bool level_is_overdue(const struct bft_service *service) {
     return !machine_is_served(service->machine) && order_common(service->order).too_old == 0;
 }
 
+// A correct primary proposes expiries only as fast as they are applied, so the last of many come
+// late. A faulty one gains time only for the work that it really gets done.
+void bft_service_note_expiries(struct bft_service *service, uint64_t work) {
+    uint64_t now_ns = service->core->now_ns, *until_ns = &service->maintenance.excused_until_ns;
+    *until_ns = min_u64(max_u64(*until_ns, now_ns) + work_slow_ns(service->core, work),
+                        now_ns + EXCUSE_NS_MAX);
+}
+
 // A backup blames a primary that omits an expiry, a limit of the state, or a level that is served.
 static void watch_primary(struct bft_service *service, uint64_t time_ns) {
     uint64_t late_ns = time_ns - min_u64(time_ns, bft_timeout_ns(service->core->replica.bft));
     service->maintenance.watch_ns = service->core->now_ns + service->core->options.heartbeat_ns;
     bool lacks = level_is_overdue(service) || checkpoints_limit_is_overdue(service->checkpoints);
-    if ((lacks || machine_next_due(service->machine) <= late_ns) &&
+    bool is_excused = service->core->now_ns < service->maintenance.excused_until_ns;
+    if ((lacks || (!is_excused && machine_next_due(service->machine) <= late_ns)) &&
         order_may_blame(service->order) && (lacks || is_overdue(service->machine, late_ns)))
         order_blame(service->order, ORDER_COUNT_WITHHELD);
 }
@@ -93,6 +103,7 @@ static void watch_primary(struct bft_service *service, uint64_t time_ns) {
 void bft_service_maintenance(struct bft_service *service) {
     const struct core *core = service->core;
     uint64_t time_ns = bft_time(core->replica.bft, core->now_ns);
+    service_stepped(service->shared); // each call follows a step
     if (!machine_is_served(service->machine))
         service->core->too_old_member = order_common(service->order).too_old;
     if (!order_can_propose(service->order)) {
@@ -106,12 +117,14 @@ void bft_service_maintenance(struct bft_service *service) {
 }
 
 uint64_t bft_service_wake_ns(const struct bft_service *service) {
-    if (checkpoints_apply_limit(service->checkpoints) > machine_applied(service->machine)) return 0;
+    if (checkpoints_apply_limit(service->checkpoints) > machine_applied(service->machine) ||
+        machine_is_unfinished(service->machine))
+        return 0;
     if (signer_is_busy(service->core->options.bft.signer))
         return 0; // the signer's thread can't wake this thread
     uint64_t wake_ns = service_wake_ns(service->shared);
     if (!order_can_propose(service->order)) return min_u64(wake_ns, watch_due_ns(service));
-    uint64_t due_ns = min_u64(machine_next_due(service->machine), first_entry_due_ns(service));
+    uint64_t due_ns = min_u64(service_expiry_due_ns(service->shared), first_entry_due_ns(service));
     wake_ns = min_u64(wake_ns, bft_local_time(service->core->replica.bft, due_ns));
     return min_u64(wake_ns, tick_due_ns(service));
 }

@@ -37,14 +37,27 @@ static void answer_busy(struct bft_service *service, uint64_t endpoint,
     comms_refuse(service->comms, endpoint, request, WIRE_BUSY);
 }
 
+// All heavy commands together take no longer than it takes to end all keys and claims.
+static uint64_t heavy_delay_ns(const struct bft_service *service) {
+    struct machine_sizes sizes = machine_sizes(service->machine);
+    return service->core->options.election_ns +
+           work_slow_ns(service->core, sizes.keys + sizes.claims);
+}
+
 // A try-acquire waits for clients that cache its lock. Each node asks them: they need f + 1.
+// A heavy command waits for earlier ones. Backups allow for that from half the weight on, because
+// their states differ a little from the primary's.
 static struct order_options choose_order_options(struct bft_service *service,
                                                  const struct wire_request *request) {
+    struct order_options options = {.weight = service_weigh(service->shared, request),
+                                    .declined = request_wastes_session(request, service->machine)};
     bool waits = request_is_try(request) &&
                  machine_try_meets_keepers(service->machine, request, UINT64_MAX, true);
     core_count(service->core, CONSENSUS_COUNT_TRIES_DELAYED, waits);
-    return (struct order_options){waits ? service_try_timeout_ns(service->shared) : 0,
-                                  request_wastes_session(request, service->machine)};
+    if (waits) options.delay_ns = service_try_timeout_ns(service->shared);
+    if (options.weight > work_heavy_weight(service->core) / 2)
+        options.delay_ns = heavy_delay_ns(service);
+    return options;
 }
 
 static void send_result(struct bft_service *service, uint64_t endpoint,
@@ -204,9 +217,18 @@ static void answer_command(struct bft_service *service, uint64_t index,
     service_send_result(service->shared, endpoint, request, reply);
 }
 
+static void end_slice(struct bft_service *service, uint16_t op, uint64_t work) {
+    if (wire_op_is_internal(op)) bft_service_note_expiries(service, work);
+    if (machine_is_unfinished(service->machine))
+        service_note_unfinished(service->shared);
+    else
+        service_time_entry(service->shared, work);
+}
+
 // For the state machine, a read is an entry without effect. False: the round must end.
 static bool apply_entry(struct bft_service *service, uint64_t index) {
     struct raft_entry entry = bft_entry_at(service->core->replica.bft, index);
+    uint64_t work = machine_work(service->machine);
     struct machine_reply reply;
     machine_apply(service->machine, index, entry.term, entry.time_ns,
                   entry.type == RAFT_ENTRY_COMMAND ? RAFT_ENTRY_COMMAND : RAFT_ENTRY_NOOP,
@@ -215,21 +237,40 @@ static bool apply_entry(struct bft_service *service, uint64_t index) {
         service_fail_at(service->shared, index, machine_fault(service->machine));
         return false;
     }
+    work = machine_work(service->machine) - work;
+    if (work != 0) end_slice(service, reply.op, work);
+    if (reply.unfinished) return false;
     if (entry.type == RAFT_ENTRY_COMMAND) answer_command(service, index, entry.data, &reply);
     if (entry.type == BFT_ENTRY_READ) answer_read(service, entry.data);
     if (entry.type == BFT_ENTRY_CHECKPOINT) checkpoints_note_asked(service->checkpoints);
     return entry.type != BFT_ENTRY_CHECKPOINT && reply.op != WIRE_OP_EXPIRE_KEYS;
 }
 
+// No other entry follows in this round, so that watches get their turn.
+static void resume_entry(struct bft_service *service) {
+    uint64_t work = machine_work(service->machine);
+    struct machine_reply reply;
+    const struct wire_request *request = machine_resume(service->machine, &reply);
+    end_slice(service, reply.op, machine_work(service->machine) - work);
+    if (!reply.unfinished)
+        answer_command(service, machine_applied(service->machine), request, &reply);
+}
+
 uint32_t bft_service_apply(struct bft_service *service) {
+    if (service->core->failure != NULL) return 0;
+    if (machine_is_unfinished(service->machine)) {
+        resume_entry(service);
+        return 1;
+    }
     uint64_t next = machine_applied(service->machine) + 1;
     uint64_t last =
         min_u64(checkpoints_apply_limit(service->checkpoints), next + BFT_BATCH_ENTRIES);
+    uint64_t work_end = machine_work(service->machine) + service->core->options.slice_work;
     uint32_t applied = 0;
-    for (bool more = service->core->failure == NULL; more && next <= last; next++, applied++) {
+    for (bool more = true; more && next <= last; next++, applied++) {
         if (applied % MACHINE_WARM_MAX == 0) service_prefetch_entries(service->shared, next, last);
         if (next <= watches_replay_end(service->watches)) watches_note_replay(service->watches);
-        more = apply_entry(service, next);
+        more = apply_entry(service, next) && machine_work(service->machine) < work_end;
     }
     core_count(service->core, CONSENSUS_COUNT_APPLIED, applied);
     return applied;

@@ -30,7 +30,8 @@ uint64_t raft_service_unapplied(const struct raft_service *service) {
 }
 
 bool raft_service_apply_due(const struct raft_service *service) {
-    return !service->core->restoring && apply_limit(service) > machine_applied(service->machine);
+    return !service->core->restoring && (machine_is_unfinished(service->machine) ||
+                                         apply_limit(service) > machine_applied(service->machine));
 }
 
 // On a thread with all three stages, a follower's write begins only after this round. Clients wait
@@ -66,44 +67,81 @@ static inline void tell_result(struct raft_service *service, uint64_t index, uin
 }
 
 // A reply must be sent before the next command runs, which may cause an event for its client.
-static void apply_pack(struct raft_service *service, uint64_t index,
-                       const struct raft_entry *entry) {
-    const struct pending_reply *clients = pending_find(&service->pending, index, entry->term);
-    const struct wire_pack *pack = machine_begin_pack(service->machine, index, entry->term,
-                                                      entry->time_ns, entry->data, entry->length);
-    for (uint32_t i = 0; pack != NULL && i < pack->count; i++) {
+static void apply_pack(struct raft_service *service, uint32_t from) {
+    struct running_entry *running = &service->running;
+    const struct wire_pack *pack = running->pack;
+    const struct pending_reply *clients =
+        pending_find(&service->pending, running->index, running->term);
+    for (uint32_t i = from; pack != NULL && i < pack->count; i++) {
         struct machine_reply reply;
         machine_apply_packed(service->machine, &reply);
+        if (reply.unfinished) {
+            running->position = i;
+            return;
+        }
         uint64_t endpoint = clients != NULL ? pending_in_pack(&service->pending, clients, i) : 0;
-        tell_result(service, index, endpoint, pack->commands[i], &reply);
+        tell_result(service, running->index, endpoint, pack->commands[i], &reply);
     }
 }
 
 // Returns the bytes that count for APPLY_BYTES.
 static uint32_t apply_entry(struct raft_service *service, uint64_t index,
                             const struct raft_entry *entry) {
+    service->running = (struct running_entry){index, entry->term};
     if (entry->type == RAFT_ENTRY_PACK) {
-        apply_pack(service, index, entry);
+        service->running.pack = machine_begin_pack(service->machine, index, entry->term,
+                                                   entry->time_ns, entry->data, entry->length);
+        apply_pack(service, 0);
         return entry->length;
     }
     struct machine_reply reply;
     machine_apply(service->machine, index, entry->term, entry->time_ns, entry->type, entry->data,
                   entry->length, &reply);
-    if (machine_fault(service->machine) != MACHINE_FAULT_NONE) return 0;
+    if (reply.unfinished || machine_fault(service->machine) != MACHINE_FAULT_NONE) return 0;
     const struct pending_reply *client = pending_find(&service->pending, index, entry->term);
     tell_result(service, index, client != NULL ? client->endpoint : 0, entry->data, &reply);
     return reply.op == WIRE_OP_EXPIRE_KEYS ? APPLY_BYTES
                                            : entry->length; // it frees about that much
 }
 
+static void end_slice(struct raft_service *service, uint64_t work) {
+    if (machine_is_unfinished(service->machine))
+        service_note_unfinished(service->shared);
+    else
+        service_time_entry(service->shared, work);
+}
+
+// No other entry follows in this round, so that reads, watches and snapshots get their turn.
+static void resume_entry(struct raft_service *service) {
+    const struct running_entry *running = &service->running;
+    struct machine_reply reply;
+    const struct wire_request *request = machine_resume(service->machine, &reply);
+    if (!reply.unfinished) {
+        const struct pending_reply *client =
+            pending_find(&service->pending, running->index, running->term);
+        uint64_t endpoint = client != NULL ? client->endpoint : 0;
+        if (client != NULL && running->pack != NULL)
+            endpoint = pending_in_pack(&service->pending, client, running->position);
+        tell_result(service, running->index, endpoint, request, &reply);
+        apply_pack(service, running->position + 1);
+    }
+    end_slice(service, 0);
+}
+
 uint32_t raft_service_apply(struct raft_service *service, bool write_waits) {
     if (service->core->restoring || service->core->failure != NULL) return 0;
+    if (machine_is_unfinished(service->machine)) {
+        resume_entry(service);
+        return 1;
+    }
     uint64_t first = machine_applied(service->machine) + 1, last = apply_limit(service);
     uint32_t applied = 0, bytes = 0;
     if (first > last || postpone(service, write_waits, first, last)) return 0;
     uint64_t replay_end = watches_replay_end(service->watches);
-    for (uint64_t next = first; next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES;
-         next++) {
+    uint64_t work = machine_work(service->machine);
+    uint64_t work_end = work + service->core->options.slice_work; // an unfinished entry reaches it
+    for (uint64_t next = first;
+         next <= last && applied < APPLY_MAX && bytes < APPLY_BYTES && work < work_end; next++) {
         if ((next - first) % MACHINE_WARM_MAX == 0)
             service_prefetch_entries(service->shared, next, last);
         if (next <= replay_end) watches_note_replay(service->watches);
@@ -115,6 +153,9 @@ uint32_t raft_service_apply(struct raft_service *service, bool write_waits) {
             return applied;
         }
         applied += raft_entry_commands(&entry);
+        uint64_t done = machine_work(service->machine) - work;
+        if (done != 0) end_slice(service, done);
+        work += done;
     }
     core_count(service->core, CONSENSUS_COUNT_APPLIED, applied);
     return applied;

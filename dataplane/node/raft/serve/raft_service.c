@@ -100,6 +100,8 @@ struct raft_service *raft_service_open(struct stage_consensus *stage,
 void raft_service_stepped(struct raft_service *service) {
     raft_service_note_leader(service);
     raft_service_settle_proposals(service);
+    service_stepped(service->shared);
+    work_ahead_stepped(&service->heavy.ahead, service->core);
 }
 
 uint64_t raft_service_wake_ns(const struct raft_service *service) {

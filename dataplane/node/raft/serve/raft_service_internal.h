@@ -5,7 +5,7 @@
 //   apply.c     committed entries                 tries.c        tries that wait for kept locks
 //   reads.c     linearizable reads                seek.c         clients that miss their leader
 //   maintenance.c    what a leader proposes by itself  state_limit.c  full disks
-//   level.c     higher feature levels
+//   level.c     higher feature levels             heavy.c        commands with much work
 #ifndef CONCLAVE_NODE_RAFT_SERVICE_INTERNAL_H
 #define CONCLAVE_NODE_RAFT_SERVICE_INTERNAL_H
 
@@ -102,6 +102,7 @@ struct tries {
 
 struct waiting_read {
     uint64_t endpoint;
+    uint64_t index; // once it is confirmed: entries up to here must be applied before its answer
     struct {
         struct wire_request request;
         uint8_t text[2 * WIRE_NAME_MAX + 2]; // the name, and a value that is not longer than a name
@@ -113,8 +114,24 @@ struct reads {
     uint32_t first;
     uint32_t ready; // Raft has confirmed all reads before this one
     uint32_t last;
-    uint64_t index; // entries up to here must be applied before the confirmed reads are answered
     struct waiting_read *waiting;
+};
+
+#define HEAVY_LINE_MAX 64u
+
+struct heavy_commands {
+    struct work_ahead ahead;
+    uint32_t count;
+    struct heavy_client { // has been refused
+        uint64_t endpoint, since_ns, asked_ns;
+        uint32_t weight;
+    } line[HEAVY_LINE_MAX];
+};
+
+struct running_entry { // the one that is being applied, which can take several rounds
+    uint64_t index, term;
+    const struct wire_pack *pack; // NULL: it is no pack
+    uint32_t position;            // of the running command in the pack
 };
 
 struct maintenance {
@@ -148,6 +165,8 @@ struct raft_service {
     uint64_t informed_term; // a term that this node leads, and before which all is applied
     uint64_t access_index;  // no later entry has changed roles, identities or revocations
     uint64_t next_note_ns;  // no WIRE_OP_NOTE_EARLY is proposed before this time
+    struct running_entry running;
+    struct heavy_commands heavy;
     struct tries tries;
     struct reads reads;
     struct maintenance maintenance;
@@ -206,6 +225,12 @@ bool raft_service_pace(struct raft_service *service, uint64_t endpoint,
 bool raft_service_delay_try(struct raft_service *service, uint64_t endpoint,
                             const struct wire_request *request);
 uint64_t raft_service_tries_wake_ns(const struct raft_service *service);
+
+// ---- heavy.c
+
+// False: the command must wait until earlier heavy ones have been applied. Its client repeats it.
+bool raft_service_admit_weight(struct raft_service *service, uint64_t endpoint,
+                               const struct wire_request *request);
 
 // ---- The clients that propose.c has remembered
 

@@ -1,8 +1,8 @@
 // Linearizable reads, in the order in which they arrived.
 #include "raft_service_internal.h"
 
-// QUEUE and HOLDERS pass over the claims of earlier pages. A round passes over this many (about
-// 150 us), and over those of one more read. The other reads wait for the next round.
+// Unless it continues a listing, a QUEUE or HOLDERS passes over the claims of earlier pages. A round
+// risks this many (about 150 us), and those of one more read. The other reads wait for the next one.
 #define CLAIMS_PASSED_MAX 32768u
 
 void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
@@ -23,10 +23,9 @@ void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
 static void release_reads(struct raft_service *service) {
     struct reads *reads = &service->reads;
     const struct raft_effects *effects = &service->io->effects;
-    for (uint32_t i = 0; i < effects->read_count; i++) {
-        reads->ready += effects->reads[i].count;
-        reads->index = effects->reads[i].index; // never falls, because the commit index does not
-    }
+    for (uint32_t i = 0; i < effects->read_count; i++)
+        for (uint32_t k = 0; k < effects->reads[i].count; k++)
+            reads->waiting[reads->ready++ % READS_MAX].index = effects->reads[i].index;
     // Raft aborts the oldest reads that it has not confirmed. Confirmed reads stay, because this
     // node still led when Raft confirmed them.
     uint32_t aborted = effects->reads_aborted;
@@ -112,19 +111,25 @@ static void answer_read(struct raft_service *service, const struct waiting_read 
                      value, bytes);
 }
 
+static bool first_is_due(const struct reads *reads, uint64_t applied) {
+    return reads->first != reads->ready &&
+           applied >= reads->waiting[reads->first % READS_MAX].index;
+}
+
 bool raft_service_reads_due(const struct raft_service *service) {
-    const struct reads *reads = &service->reads;
-    return reads->first != reads->ready && !service->core->restoring &&
-           machine_applied(service->machine) >= reads->index;
+    return service->reads.first != service->reads.ready && !service->core->restoring &&
+           !machine_is_unfinished(service->machine) &&
+           first_is_due(&service->reads, machine_applied(service->machine));
 }
 
 uint32_t raft_service_answer_reads(struct raft_service *service) {
     struct reads *reads = &service->reads;
     release_reads(service);
     if (!raft_service_reads_due(service)) return 0;
-    uint64_t time_ns = read_time(service), passed = 0;
+    uint64_t time_ns = read_time(service), applied = machine_applied(service->machine);
+    uint64_t passed = 0;
     uint32_t answered = 0;
-    for (; reads->first != reads->ready && passed < CLAIMS_PASSED_MAX; reads->first++, answered++) {
+    for (; first_is_due(reads, applied) && passed < CLAIMS_PASSED_MAX; reads->first++, answered++) {
         if (answered % MACHINE_WARM_MAX == 0) prefetch_reads(service);
         const struct waiting_read *read = &reads->waiting[reads->first % READS_MAX];
         passed += claims_passed(&read->asked.request);

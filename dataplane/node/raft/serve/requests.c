@@ -35,6 +35,8 @@ static void propose_or_delay(struct raft_service *service, uint64_t endpoint,
     if (request_wastes_session(request, service->machine))
         service_refuse(service->shared, endpoint, request, WIRE_FULL,
                        CONSENSUS_COUNT_SESSIONS_SAVED);
+    else if (!raft_service_admit_weight(service, endpoint, request))
+        service_refuse(service->shared, endpoint, request, WIRE_BUSY, CONSENSUS_COUNT_HEAVY_WAITS);
     else if (!request_is_try(request) || !raft_service_delay_try(service, endpoint, request))
         raft_service_propose(service, endpoint, request);
 }

@@ -60,7 +60,7 @@ static bool take_wanted(const struct raft_snapshots *snapshots) {
 // A snapshot contains only entries that are durable in this node's own log (raft.h, duty 8).
 // The state can be behind a received snapshot, after which the log on disk has restarted.
 static uint64_t take_due_ns(const struct raft_snapshots *snapshots) {
-    bool due = take_wanted(snapshots) &&
+    bool due = take_wanted(snapshots) && !machine_is_unfinished(snapshots->machine) &&
                machine_applied(snapshots->machine) <= raft_durable(snapshots->raft) &&
                machine_applied(snapshots->machine) >= snapshots->shared->newest.index;
     return due ? snapshots->shared->taker.retry_ns : UINT64_MAX;
