@@ -2,7 +2,7 @@
 checkers = static_library('sim_checkers', 'check_replay.c', 'check_rules.c', 'check_beliefs.c', 'check_keys.c',
   'check_watches.c', 'check_once.c', 'check_holds.c', dependencies: model_dep)
 sim_sources = adversary_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c', 'sim_world.c', 'sim_loop.c', 'sim_trace.c',
-  'sim_merges.c',
+  'sim_merges.c', 'sim_work.c',
   'sim_net.c', 'sim_disk.c', 'sim_damage.c', 'sim_files.c', 'sim_losses.c', 'sim_rollback.c', 'sim_restore.c', 'sim_file.c', 'sim_memory.c', 'sim_client.c', 'sim_check.c', 'sim_reader.c',
   'sim_mischief.c', 'sim_task.c', 'sim_kept.c', 'sim_belief.c', 'sim_keys.c', 'sim_abandoned.c', 'sim_told.c', 'sim_heap.c', 'sim_commits.c', 'sim_watch.c', 'sim_logs.c', 'sim_faults.c', 'sim_ledger.c', 'sim_liveness.c', 'sim_members.c', 'sim_first_group.c', 'sim_operator.c', 'sim_orders.c', 'recorder.c',
   'sim_seal.c', 'sim_handshake.c', 'sim_handshaker.c', 'sim_dialer.c', 'sim_thief.c', 'sim_stranger.c', 'sim_kills.c', 'sim_scatter.c',
@@ -12,7 +12,7 @@ sim_sources = adversary_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c
   'scenario_revocation.c', 'scenario_operator.c', 'scenario_keys.c', 'scenario_deferral.c', 'scenario_loss.c', 'scenario_write_budget.c',
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_program.c', 'scenario_recovery.c',
   'scenario_handover.c', 'scenario_ranks.c', 'scenario_members.c', '../disk/durable_names.c')
-sim_wraps = adversary_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_begin_pack,--wrap=machine_apply_packed,--wrap=machine_snapshot_begin,--wrap=snapshot_take_begin,--wrap=snapshot_submit,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain,--wrap=task_take_numbers,--wrap=service_propose_level'
+sim_wraps = adversary_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_resume,--wrap=machine_query,--wrap=machine_apply_packed,--wrap=machine_snapshot_begin,--wrap=snapshot_take_begin,--wrap=snapshot_submit,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain,--wrap=task_take_numbers,--wrap=service_propose_level'
 sim = executable('sim', 'main.c', sim_sources, link_args: sim_wraps,
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep, recovery_dep])
 # Meson lets malloc() fill all memory, which makes a run take 40 % longer. Only the tests that
@@ -37,10 +37,10 @@ test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '20',
   suite: ['sim', 'release'], timeout: 120)
 test('sim_bft_more', sim, env: unfilled, args: ['--plans', '--seeds', bft_seeds.to_string(), '--from', '1000'], suite: ['sim', 'release'], timeout: 480, priority: 40)
 test_bft = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft_disks.c', 'test_bft_transfer.c',
-  'test_bft_raises.c',
+  'test_bft_raises.c', 'test_work.c',
   objects: sim.extract_objects(sim_sources), link_args: sim_wraps, link_with: checkers,
   include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, recovery_dep])
-foreach name, tier : {'bft_nodes': 'ci', 'bft_clients': [], 'bft_disks': [], 'bft_raises': 'ci', 'bft_transfer': 'ci'}
+foreach name, tier : {'bft_nodes': 'ci', 'bft_clients': [], 'bft_disks': [], 'bft_raises': 'ci', 'bft_transfer': 'ci', 'sim_work': []}
   test(name, test_bft, env: unfilled, args: name, suite: ['unit', tier], timeout: 240, priority: 10)
 endforeach
 # The same program, with an engine whose files say when they run.

@@ -128,7 +128,7 @@ static void poll(struct scenario *s, struct sim_machine *machine) {
     if (machine->node == NULL || s->paused[machine->id]) return;
     node_poll_port(machine->node, sim_clock(s->sim, machine));
     if (s->sim->seal != NULL) sim_handshaker_poll(machine);
-    node_poll_consensus(machine->node, sim_clock(s->sim, machine));
+    sim_poll_consensus(s->sim, machine, sim_clock(s->sim, machine));
     node_poll_wal(machine->node, sim_clock(s->sim, machine));
     sim_check_node(s->sim, machine);
     const char *failure = node_failure(machine->node);

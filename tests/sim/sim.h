@@ -280,6 +280,7 @@ struct sim_stats {
     uint64_t slowest_ms; // until the slowest client made progress after healing: the maximum
     uint64_t requests, grants, reads, releases, refused, unknown, lost_leases, expired;
     uint64_t elections, applied; // each command of a pack counts
+    uint64_t interruptions;      // rounds that have left an entry unfinished
     uint64_t packed;             // commands that have joined another in a pack
     uint64_t checked, unchecked; // operations that the replay checked, and could not check
     uint64_t histories_cut;      // runs that were too long for a history

@@ -483,8 +483,23 @@ static struct coming_command before_command(const struct machine *m,
     return coming;
 }
 
+// For an unfinished command. Another node may finish it first.
+static struct coming_command *coming_at(const struct machine *m) {
+    static struct coming_command all[SIM_MACHINES_MAX + 1];
+    uint32_t i = 0;
+    for (; current != NULL && i < current->sim->node_count; i++) {
+        const struct node *node = current->sim->machines[i].node;
+        if (node != NULL && node_machine(node) == m) break;
+    }
+    return &all[i];
+}
+
 static void after_command(const struct machine *m, const struct wire_request *command,
                           const struct coming_command *coming, const struct machine_reply *reply) {
+    if (reply->unfinished) {
+        *coming_at(m) = *coming;
+        return;
+    }
     uint64_t index = machine_number(m) - machine_first_number(m); // in the history
     sim_fenced_applied(m, index, command, reply);
     if (!coming->is_first) return;
@@ -495,7 +510,6 @@ static void after_command(const struct machine *m, const struct wire_request *co
 
 // NOLINTBEGIN(bugprone-reserved-identifier)
 __typeof__(machine_apply) __real_machine_apply, __wrap_machine_apply;
-__typeof__(machine_begin_pack) __real_machine_begin_pack, __wrap_machine_begin_pack;
 __typeof__(machine_apply_packed) __real_machine_apply_packed, __wrap_machine_apply_packed;
 
 void __wrap_machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t time_ns,
@@ -507,22 +521,22 @@ void __wrap_machine_apply(struct machine *m, uint64_t index, uint64_t term, uint
     if (type == RAFT_ENTRY_COMMAND) after_command(m, data, &coming, reply);
 }
 
-static const struct wire_pack *running_pack;
-static uint32_t next_in_pack;
-
-const struct wire_pack *__wrap_machine_begin_pack(struct machine *m, uint64_t index, uint64_t term,
-                                                  uint64_t time_ns, const void *data,
-                                                  uint32_t length) {
-    next_in_pack = 0;
-    return running_pack = __real_machine_begin_pack(m, index, term, time_ns, data, length);
-}
-
 void __wrap_machine_apply_packed(struct machine *m, struct machine_reply *reply) {
-    uint64_t number = machine_number(m) + (next_in_pack > 0);
-    const struct wire_request *command = running_pack->commands[next_in_pack++];
+    uint64_t number;
+    const struct wire_request *command = sim_next_packed(m, &number);
     struct coming_command coming = before_command(m, command, number);
     __real_machine_apply_packed(m, reply);
     after_command(m, command, &coming, reply);
+}
+
+__typeof__(machine_resume) __real_machine_resume, __wrap_machine_resume;
+
+const struct wire_request *__wrap_machine_resume(struct machine *m, struct machine_reply *reply) {
+    const struct wire_request *command = __real_machine_resume(m, reply);
+    struct coming_command coming = *coming_at(m);
+    coming.is_first = coming.is_first && machine_number(m) > current->number;
+    after_command(m, command, &coming, reply);
+    return command;
 }
 // NOLINTEND(bugprone-reserved-identifier)
 

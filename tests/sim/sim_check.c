@@ -24,7 +24,7 @@ static void sample(struct sim *sim, const struct machine *machine) {
 void sim_check_hash(struct sim *sim, struct sim_machine *m) {
     const struct machine *machine = node_machine(m->node);
     uint64_t index = machine_applied(machine), hash = machine_hash(machine);
-    if (index == m->checked || index == 0) return;
+    if (index == m->checked || index == 0 || machine_is_unfinished(machine)) return;
     m->checked = index;
     const char *broken = machine_check_locks(machine);
     if (broken != NULL) sim_broken(sim, "in node %u, %s", m->id, broken);
@@ -49,6 +49,7 @@ static const struct machine *newest_machine(const struct sim *sim) {
         const struct sim_machine *m = &sim->machines[i];
         if (m->node == NULL || sim_lies(sim, m)) continue;
         const struct machine *machine = node_machine(m->node);
+        if (machine_is_unfinished(machine)) continue;
         if (machine_number(machine) - machine_first_number(machine) >= sim->stats.applied)
             return machine;
     }
@@ -123,7 +124,7 @@ static void check_promise(struct sim *sim, struct sim_machine *machine,
         const struct machine *state = node_machine(machine->node);
         if (sim->bft != NULL && machine_applied(state) == 0) return; // it has begun a restore since
         uint64_t committed = replica_commit(node_replica(machine->node));
-        committed += machine_number(state) - machine_applied(state); // as clients see it
+        committed += state->cluster.first_number; // as clients see it
         if (reply->index == 0 || reply->index > committed)
             sim_broken(sim, "node %u answers %u to %u for index %lu but has committed %lu",
                        machine->id, reply->status, reply->op, (unsigned long)reply->index,
@@ -178,7 +179,9 @@ void sim_check_final(struct sim *sim) {
             if (sim->machines[j].node == NULL || sim_lies(sim, &sim->machines[j])) continue;
             const struct machine *a = node_machine(m->node);
             const struct machine *b = node_machine(sim->machines[j].node);
-            if (machine_applied(a) != machine_applied(b)) continue;
+            if (machine_applied(a) != machine_applied(b) || machine_is_unfinished(a) ||
+                machine_is_unfinished(b))
+                continue;
             level++;
             if (machine_digest(a) != machine_digest(b) || machine_hash(a) != machine_hash(b))
                 sim_broken(sim, "nodes %u and %u have different contents at index %lu", m->id,

@@ -54,6 +54,7 @@ struct sim_machine { // a host with its node
     uint64_t keeps;              // its disk has the committed entries up to here
     uint64_t paused_ns;          // not polled until then
     uint64_t stage_paused_ns[3]; // the same for port, consensus and wal
+    uint64_t busy_ns;            // its consensus stage works until then: sim_work.c
     uint64_t full_ns;            // its disk is full until then; 0: it is not
     uint64_t tight_ns;           // the same if it has only little room
     uint64_t unwell_ns;          // last time something was wrong with it: sim_liveness.c
@@ -117,6 +118,8 @@ struct sim_options {
     uint32_t clients;                    // 0: drawn from the seed
     uint32_t more_keys;                  // than the few that the tables usually have room for
     uint32_t write_budget;               // the nodes' setting. 0: the seed decides
+    uint32_t slice_work;                 // the nodes' option, unless the seed decides
+    uint32_t work_ns;                    // the time of a unit of work, in the same way
     bool open;                           // no security. Otherwise the seed decides
     bool bft;                            // the Byzantine mode
     bool extra_adversary;                // one more than it tolerates
@@ -411,6 +414,13 @@ void sim_client_changed(struct sim *sim, uint32_t client); // the same for a cli
 uint32_t sim_machine_actor(const struct sim *sim, const struct sim_machine *machine);
 // Converts a machine's clock to simulated time.
 uint64_t sim_when(const struct sim_machine *machine, uint64_t clock_ns);
+
+// sim_work.c
+void sim_work_configure(struct sim *sim, struct node_options *options);
+uint32_t sim_poll_consensus(struct sim *sim, struct sim_machine *machine, uint64_t clock_ns);
+// The command that machine_apply_packed() will run, and its number. Nodes take turns within a pack.
+const struct wire_request *sim_next_packed(const struct machine *machine, uint64_t *number);
+void sim_work_end_run(void); // which may have been in the middle of a round
 
 // sim_liveness.c
 void sim_liveness_step(struct sim *sim);

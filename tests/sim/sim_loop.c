@@ -82,6 +82,7 @@ static uint64_t stage_wakes(struct sim *sim, const struct sim_machine *machine,
 
 static uint64_t paused_until(const struct sim_machine *machine, enum node_stage stage) {
     uint64_t own_ns = machine->stage_paused_ns[stage];
+    if (stage == STAGE_CONSENSUS) own_ns = max_u64(own_ns, machine->busy_ns);
     return own_ns > machine->paused_ns ? own_ns : machine->paused_ns;
 }
 
@@ -118,7 +119,7 @@ static uint32_t poll_stage(struct sim *sim, struct sim_machine *machine, enum no
     case STAGE_PORT:
         return node_poll_port(machine->node, sim_clock(sim, machine));
     case STAGE_CONSENSUS:
-        return node_poll_consensus(machine->node, consensus_clock(sim, machine));
+        return sim_poll_consensus(sim, machine, consensus_clock(sim, machine));
     case STAGE_WAL:
         return node_poll_wal(machine->node, sim_clock(sim, machine));
     }
@@ -178,6 +179,7 @@ static void look_around(struct sim *sim) {
     uint64_t before[SIM_MACHINES_MAX];
     for (uint32_t i = 0; i < sim->node_count; i++) before[i] = condition(&sim->machines[i]);
     sim_faults_step(sim);
+    if (sim->bft == NULL && sim->options.script != NULL) sim->options.script->observe();
     sim_liveness_step(sim);
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (condition(&sim->machines[i]) != before[i]) sim_machine_changed(sim, &sim->machines[i]);

@@ -126,6 +126,7 @@ void sim_boot(struct sim *sim, struct sim_machine *machine) {
     if (machine->unequal) make_unequal(machine, &options);
     draw_write_budget(sim, machine, &options);
     sim_configure(sim, machine, &options);
+    sim_work_configure(sim, &options);
     if (sim->bft != NULL) sim_bft_configure(machine, &options);
     if (sim->seal != NULL) sim_seal_configure(machine, &options);
     if (!sim->memory && sim_strikes(sim, SIM_TIGHT)) {
@@ -388,6 +389,7 @@ bool sim_simulate(struct sim *sim, const struct sim_options *options) {
         sim_check_history(sim);
     }
     alive = NULL;
+    sim_work_end_run();
     if (!well && options->verbose) sim_describe(sim);
     if (options->history != NULL) write_history(sim);
     sim_destroy(sim);
