@@ -125,7 +125,8 @@ class TwoMinutes(InSubnet):
         time.sleep(120)
         figures = self.stop_writer(writer)
         print(f"{count} of {size} off: {figures['writes']} writes, the longest in {figures['longest_ms']} ms")
-        self.assertEqual((cluster.leader(), cluster.status()[leader]["term"]), (leader, term))
+        if how != BYZANTINE:  # whose primaries take turns
+            self.assertEqual((cluster.leader(), cluster.status()[leader]["term"]), (leader, term))
         self.assertLess(figures["longest_ms"], ELECTION_MS)
         self.assertEqual(self.total(cluster, "port.tx_drop_full"), 0)
         self.bring_back(cluster, dead)
