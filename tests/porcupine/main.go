@@ -37,8 +37,9 @@ const (
 	statusConflict   = 20
 	statusNotFound   = 21
 	never            = int64(1) << 62
-	searchSteps      = 10_000_000 // of a name; the same verdict on each machine
-	longest          = 3000       // more operations of a name are not searched
+	searchWork       = 40_000_000 // of a name, in comparisons of states; the same verdict on each machine
+	stepWork         = 16
+	longest          = 3000 // more operations of a name are not searched
 )
 
 // A part of a list: up to eight numbers, then a name, then a text. See tests/model/history.h.
@@ -288,11 +289,16 @@ func hasTTL(at place, records []record) bool {
 	})
 }
 
-// After searchSteps, the model refuses every operation, so that the search ends.
+// After searchWork, the model refuses every operation, so that the search ends. Comparisons count too, because
+// their number grows with the square of the possible states.
 func search(model porcupine.NondeterministicModel, operations []porcupine.Operation) porcupine.CheckResult {
-	step, steps := model.Step, 0
+	step, equal, work := model.Step, model.Equal, 0
+	model.Equal = func(a, b any) bool {
+		work++
+		return equal(a, b)
+	}
 	model.Step = func(state, input, output any) []any {
-		if steps++; steps > searchSteps {
+		if work += stepWork; work > searchWork {
 			return nil
 		}
 		return step(state, input, output)
@@ -300,7 +306,7 @@ func search(model porcupine.NondeterministicModel, operations []porcupine.Operat
 	switch {
 	case porcupine.CheckOperations(model.ToModel(), operations):
 		return porcupine.Ok
-	case steps > searchSteps:
+	case work > searchWork:
 		return porcupine.Unknown
 	}
 	return porcupine.Illegal
