@@ -78,7 +78,7 @@ threads = dependency('threads')
 # libconclave needs only libc. Tests, examples and benchmarks need the server.
 wanted = get_option('server').disable_auto_if(meson.is_subproject())
 server = wanted.allowed()
-least_versions = {'libdpdk': '>= 21.11', 'liburing': '>= 2.3', 'openssl': '>= 3'}
+least_versions = {'libdpdk': '>= 22.11', 'liburing': '>= 2.3', 'openssl': '>= 3'}
 foreach name : ['libdpdk', 'liburing', 'libisal', 'libxxhash', 'inih', 'jemalloc', 'libsystemd', 'jansson', 'libedit',
     'openssl', 'libseccomp', 'numa', 'libxdp', 'libbpf', 'libmicrohttpd']
   if server and not dependency(name, version: least_versions.get(name, []), required: wanted).found()

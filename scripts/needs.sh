@@ -31,7 +31,7 @@ provided_by() { # PACKAGE
     llvm-*) echo "program:llvm-symbolizer$LLVM_SUFFIX" ;;
     meson | pkg-config | jq | "$CLANG" | clang-format | cppcheck | valgrind | shellcheck | mount | spin | gcovr | \
         git | openssl | debootstrap | rsync | curl | chromium) echo "program:$1" ;;
-    dpdk | libdpdk-dev) echo 'library:libdpdk>=21.11' ;;
+    dpdk | libdpdk-dev) echo 'library:libdpdk>=22.11' ;;
     liburing-dev) echo 'library:liburing>=2.3' ;;
     libssl-dev) echo 'library:openssl>=3' ;;
     libjemalloc-dev | libnuma-dev | libinih-dev | libjansson-dev | libcmocka-dev | libbenchmark-dev) sed 's/^lib\(.*\)-dev$/library:\1/' <<< "$1" ;;

@@ -7,10 +7,6 @@
 #include "base.h"
 #include "dpdk_internal.h"
 
-// The first datagram to a node waits this long for the node's MAC address (RFC 1122, 2.3.2.2).
-// Without that, it would always be lost, and the request would have to wait for its retry.
-#define HOLD_NS SECOND_NS
-
 #define FORKED                                                                                     \
     "The DPDK port belongs to the parent process: use conclave_open() in a child process."
 
@@ -35,40 +31,15 @@ static void channel_flush(struct transport *transport, uint64_t now_ns) {
     dpdk->staged_count = 0;
 }
 
-static struct packet *packet_for(conclave_dpdk_t *dpdk, uint64_t now_ns, uint64_t endpoint) {
-    if (dpdk->held_count == HELD_PACKETS || !port_dpdk_resolving(dpdk->port, now_ns, endpoint))
-        return &dpdk->staged[dpdk->staged_count++];
-    struct held_packet *held = &dpdk->held[dpdk->held_count++];
-    held->until_ns = now_ns + HOLD_NS;
-    return &held->packet;
-}
-
 static void channel_send(struct transport *transport, uint64_t now_ns,
                          const struct engine_datagram *datagram) {
     struct dpdk_channel *channel = (struct dpdk_channel *)transport;
-    struct packet *packet = packet_for(channel->dpdk, now_ns, datagram->endpoint);
+    struct packet *packet = &channel->dpdk->staged[channel->dpdk->staged_count++];
     packet->endpoint = datagram->endpoint;
     packet->port_offset = channel->port_offset;
     packet->length = (uint16_t)datagram->length;
     memcpy(packet->data, datagram->bytes, datagram->length);
     if (channel->dpdk->staged_count == PACKET_BURST) channel_flush(transport, now_ns);
-}
-
-// Sends the held packets whose node has answered, and drops those that have waited too long.
-static void send_held(conclave_dpdk_t *dpdk, uint64_t now_ns) {
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < dpdk->held_count; i++) {
-        struct packet *packet = &dpdk->held[i].packet;
-        if (now_ns >= dpdk->held[i].until_ns) {
-            port_count(dpdk->port, PORT_COUNT_TX_DROP_UNRESOLVED, 1);
-        } else if (port_dpdk_resolving(dpdk->port, now_ns, packet->endpoint)) {
-            if (kept != i) dpdk->held[kept] = dpdk->held[i];
-            kept++;
-        } else {
-            (void)dpdk->port->ops->tx_burst(dpdk->port, now_ns, &packet, 1);
-        }
-    }
-    dpdk->held_count = kept;
 }
 
 // ---------------------------------------------------------------- receiving
@@ -93,7 +64,6 @@ static void poll_port(conclave_dpdk_t *dpdk, uint64_t now_ns) {
     channels_deliver(dpdk,
                      dpdk->port->ops->rx_burst(dpdk->port, now_ns, dpdk->receiving, PACKET_BURST));
     if (dpdk->queue.poll) dpdk->queue.poll(dpdk->queue.context);
-    if (dpdk->held_count > 0) send_held(dpdk, now_ns);
 }
 
 // Once for each pass over the handles, so that many handles do not nap many times. One of the users

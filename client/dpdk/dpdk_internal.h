@@ -18,7 +18,6 @@
 #include "yielding.h"
 
 #define INBOX_PACKETS 512u // as many as in the receive queue of a device
-#define HELD_PACKETS  32u
 
 struct conclave_dpdk {
     struct port *port;
@@ -32,11 +31,6 @@ struct conclave_dpdk {
     struct packet received[PACKET_BURST], *receiving[PACKET_BURST];
     struct packet staged[PACKET_BURST], *sending[PACKET_BURST];
     uint32_t staged_count;
-    struct held_packet { // waits for the answer to an ARP request
-        uint64_t until_ns;
-        struct packet packet;
-    } held[HELD_PACKETS];
-    uint32_t held_count;
 
     uint32_t channel_count;
     uint32_t next_channel;           // where the search for a free channel begins

@@ -94,7 +94,7 @@ static bool convert_link(const struct conclave_dpdk_options *from, struct port_d
 
 bool options_convert(const struct conclave_dpdk_options *from, struct port_dpdk_options *to,
                      struct port_dpdk_queue *queue, char error[CONCLAVE_ERROR_BYTES]) {
-    *to = (struct port_dpdk_options){.eal = from->eal, .device = from->device};
+    *to = (struct port_dpdk_options){.eal = from->eal, .device = from->device, .of_client = true};
     if (!convert_address(from->address, to, error) || !convert_gateway(from->gateway, to, error) ||
         !convert_handles(from->handles ? from->handles : HANDLES_DEFAULT, to, error) ||
         !convert_link(from, to, error))

@@ -43,6 +43,9 @@ static struct port *open_udp(const struct config *config, char error[256]) {
 
 static struct port *open_dpdk(const struct config *config, host_dpdk_fn dpdk, struct port *first,
                               char error[256]) {
+    struct port_member members[RAFT_NODES_MAX];
+    for (uint32_t i = 0; i < config->node.node_count; i++)
+        members[i] = (struct port_member){config->node.nodes[i].id, config->node.nodes[i].endpoint};
     const struct port_dpdk_options options = {
         .endpoint = config_bound_endpoint(config),
         .eal = config->port.eal,
@@ -54,6 +57,9 @@ static struct port *open_dpdk(const struct config *config, host_dpdk_fn dpdk, st
         .vlan = config->port.vlan,
         .dscp = config->port.dscp,
         .probes = true,
+        .hosts = config->node.limits.sessions + config->node.watches,
+        .members = members,
+        .member_count = config->node.node_count,
         .take_over = config->port.take_over,
         .silence_ns = config->node.heartbeat_ns,
         .groups = config->groups,
@@ -265,7 +271,8 @@ const char *host_name(const struct host *host) {
 }
 
 const char *host_failure(const struct host *host) {
-    return node_failure(host->node);
+    const char *failure = node_failure(host->node); // first, because its cause is known before it
+    return host_lacks_threads(host) ? DISK_LACKS_THREADS_TEXT : failure;
 }
 
 bool host_card_has_failed(const struct host *host) {

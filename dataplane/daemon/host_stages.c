@@ -43,8 +43,9 @@ static int disk_fd(void *context) {
 }
 static uint64_t port_quiet_until_ns(void *context, uint64_t now_ns) {
     const struct host *host = context;
-    return node_wake_port(host->node) <= now_ns ? now_ns
-                                                : activity_quiet_until_ns(&host->activity, now_ns);
+    uint64_t wake_ns = node_wake_port(host->node);
+    return wake_ns <= now_ns ? now_ns
+                             : min_u64(wake_ns, activity_quiet_until_ns(&host->activity, now_ns));
 }
 static uint64_t consensus_quiet_until_ns(void *context, uint64_t now_ns) {
     const struct host *host = context;

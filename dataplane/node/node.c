@@ -136,7 +136,10 @@ static bool open_port(struct node *node, const struct node_options *o, char erro
         (port->gate = gate_open(o, &node->port_memory, error)) == NULL)
         return false;
     explicit_bzero(node->consensus.core.options.security.seed, sizeof o->security.seed);
-    if (packet_pool_create(&port->pool, STAGE_RX_PACKETS)) return true;
+    static_assert(STAGE_HELD_PACKETS >= STAGE_HELD_COPIES + OUTBOX_PACKETS, "all packets can wait");
+    if (packet_pool_create(&port->pool, STAGE_RX_PACKETS) &&
+        packet_pool_create(&port->held.copies, STAGE_HELD_COPIES))
+        return true;
     snprintf(error, 256, "not enough memory for the packets that this node receives");
     return false;
 }
@@ -159,6 +162,8 @@ static void grow(void *context, const struct machine_limits *limits) {
     struct node *node = context;
     pthread_mutex_lock(&node->tables_lock);
     stage_consensus_grow(&node->consensus, limits, node->port.gate, &node->port_memory);
+    const struct node_options *o = &node->consensus.core.options;
+    if (o->port->ops->grow != NULL) o->port->ops->grow(o->port, limits->sessions + o->watches);
     pthread_mutex_unlock(&node->tables_lock);
 }
 
@@ -245,6 +250,7 @@ void node_close(struct node *node) {
     if (node->wal.store != NULL) store_close(node->wal.store);
     stage_consensus_close(&node->consensus);
     packet_pool_destroy(&node->port.pool);
+    packet_pool_destroy(&node->port.held.copies);
     gate_close(node->port.gate);
     for (uint32_t i = 0; i < NODE_RINGS; i++) ring_destroy(node->rings[i]);
     node_memory_return_all(&node->port_memory);
@@ -288,7 +294,8 @@ uint32_t node_complete_consensus(struct node *node, uint64_t now_ns) {
 uint64_t node_wake_port(const struct node *node) {
     // The thread that does handshakes can't wake this stage.
     bool awaits = node->port.gate != NULL && handshake_queue_is_busy(node->port.gate->handshakes);
-    return ring_is_empty(node->port.from_consensus) && !awaits ? UINT64_MAX : 0;
+    if (awaits || !ring_is_empty(node->port.from_consensus)) return 0;
+    return node->port.held.count > 0 ? node->port.held.retry_ns : UINT64_MAX;
 }
 uint64_t node_wake_consensus(const struct node *node) {
     return stage_consensus_wake_ns(&node->consensus);

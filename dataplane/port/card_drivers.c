@@ -1,4 +1,4 @@
-// What DPDK's drivers for common cards need, by the sources and guides of DPDK 22.11 and 24.11.
+// What DPDK's drivers for common cards need, by the sources and guides of DPDK 22.11 to 26.11.
 #include "card_drivers.h"
 
 #include <ctype.h>
@@ -49,7 +49,12 @@ const struct driver *card_driver_beside_kernel(const char *vendor, const char *k
     return found;
 }
 
+const char *card_driver_library(const char *name, unsigned abi) {
+    return abi >= 26 && strcmp(name, "igc") == 0 ? "e1000" : name;
+}
+
 void card_driver_package(const char *name, unsigned abi, char package[DRIVER_PACKAGE_BYTES]) {
+    name = card_driver_library(name, abi);
     bool numbered = isdigit((unsigned char)name[strlen(name) - 1]);
     snprintf(package, DRIVER_PACKAGE_BYTES, "librte-net-%s%s%u", name, numbered ? "-" : "", abi);
     for (char *at = package; (at = strchr(at, '_')) != NULL;) *at = '-';

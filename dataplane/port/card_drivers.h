@@ -23,6 +23,8 @@ bool card_driver_serves(const struct driver *driver, const char *vendor); // "0x
 // Finds the driver for a vendor whose cards stay bound to the kernel. Of several drivers, prefers
 // the one that works with `kernel`, which may be NULL. NULL: the vendor's cards need vfio-pci.
 const struct driver *card_driver_beside_kernel(const char *vendor, const char *kernel);
+// The NAME of the library librte_net_NAME that has this driver in DPDK of this ABI version.
+const char *card_driver_library(const char *name, unsigned abi);
 // Writes the name of the driver's Debian package. `abi` is DPDK's ABI version.
 #define DRIVER_PACKAGE_BYTES 48u
 void card_driver_package(const char *name, unsigned abi, char package[DRIVER_PACKAGE_BYTES]);

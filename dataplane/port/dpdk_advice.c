@@ -15,11 +15,10 @@
 #include <rte_eal.h>
 #include <rte_ethdev.h>
 #include <rte_pci.h>
-#include <rte_version.h>
 
 #include "card_drivers.h"
+#include "dpdk_releases.h"
 
-#define ABI        (RTE_VER_YEAR + (RTE_VER_MONTH == 11)) // the number of DPDK's libraries
 #define DEVICES    "/sys/bus/pci/devices"
 #define WORD_BYTES 24u
 
@@ -78,7 +77,8 @@ static bool read_card(const char *name, struct pci_card *card) {
 
 static bool is_loaded(const struct driver *driver) {
     char name[64];
-    snprintf(name, sizeof name, "librte_net_%s.so.%d", driver->name, ABI);
+    snprintf(name, sizeof name, "librte_net_%s.so.%d", card_driver_library(driver->name, DPDK_ABI),
+             DPDK_ABI);
     void *library = dlopen(name, RTLD_LAZY | RTLD_NOLOAD);
     if (library != NULL) dlclose(library);
     return library != NULL;
@@ -136,7 +136,7 @@ static bool is_not_allowed(const struct pci_card *card, char why[WHY_BYTES]) {
 static bool lacks_files(const struct driver *driver, char why[WHY_BYTES]) {
     char package[DRIVER_PACKAGE_BYTES];
     if (driver == NULL) return false;
-    card_driver_package(driver->name, ABI, package);
+    card_driver_package(driver->name, DPDK_ABI, package);
     if (!is_loaded(driver))
         return SAY("needs DPDK's driver %s, which is not installed: install %s", driver->name,
                    package);
@@ -186,7 +186,7 @@ static bool is_found(const struct pci_card *card) {
     struct pci_card other;
     uint16_t id;
     RTE_ETH_FOREACH_DEV(id) {
-        if (rte_eth_dev_get_name_by_port(id, name) == 0 && read_card(name, &other) &&
+        if (dpdk_name_of(id, name) == 0 && read_card(name, &other) &&
             strcmp(other.address, card->address) == 0)
             return true;
     }

@@ -38,60 +38,43 @@ static bool is_virtual(const char *driver) {
            strcmp(driver, "net_memif") == 0;
 }
 
-// The sum of all buffers that can be in use at the same time. With fewer, the device could stop for
-// want of buffers.
-static uint32_t pool_size(uint16_t rx_descriptors, uint16_t tx_descriptors, uint32_t groups) {
-    uint32_t each = rx_descriptors     // waiting to be filled by the device
-                    + tx_descriptors   // waiting to be sent or reclaimed
-                    + PACKET_BURST     // a received burst that the port handles
-                    + PACKET_BURST     // a burst that the port is about to send
-                    + DPDK_ANSWERS_MAX // the port's own ARP and ICMP frames
-                    + 2u * POOL_CACHE; // in the polling thread's cache, 1.5 times its size
-    uint32_t passed = groups > 1 ? DPDK_SHARE_FRAMES : 0; // passed on to another group
-    return groups * (each + passed) + POOL_DRIVER;
-}
-
 struct setup { // of a device that is being opened
     struct rte_eth_dev_info info;
     struct rte_eth_conf conf;
     uint16_t groups, rx, tx; // rx and tx: descriptors of each queue
-    int socket;              // the NUMA node of the pool and the queues
+    bool of_client;
+    int socket; // the NUMA node of the pool and the queues
 };
 
-// NULL: the device puts the datagrams of this group into its queue. Otherwise the reason why not.
-static const char *steer_group(const struct dpdk_device *device, uint16_t group) {
-    const struct net_host *host = &device->host;
-    struct rte_flow_attr attributes = {.ingress = 1};
-    struct rte_flow_item_udp mask = {.hdr.dst_port = UINT16_MAX};
-    struct rte_flow_item_udp udp = {.hdr.dst_port =
-                                        rte_cpu_to_be_16((uint16_t)(host->port + group))};
-    struct rte_flow_action_queue queue = {.index = group};
-    const struct rte_flow_item pattern[] = {
-        {.type = RTE_FLOW_ITEM_TYPE_ETH},
-        {.type = host->vlan != 0 ? RTE_FLOW_ITEM_TYPE_VLAN : RTE_FLOW_ITEM_TYPE_VOID},
-        {.type = net_is_ipv6(host->address) ? RTE_FLOW_ITEM_TYPE_IPV6 : RTE_FLOW_ITEM_TYPE_IPV4},
-        {.type = RTE_FLOW_ITEM_TYPE_UDP, .spec = &udp, .mask = &mask},
-        {.type = RTE_FLOW_ITEM_TYPE_END}};
-    const struct rte_flow_action actions[] = {{.type = RTE_FLOW_ACTION_TYPE_QUEUE, .conf = &queue},
-                                              {.type = RTE_FLOW_ACTION_TYPE_END}};
-    struct rte_flow_error why = {0};
-    if (rte_flow_create(device->id, &attributes, pattern, actions, &why) != NULL) return NULL;
-    return why.message != NULL ? why.message : rte_strerror(rte_errno);
+// The sum of all buffers that can be in use at the same time. With fewer, the device could stop for
+// want of buffers.
+static uint32_t pool_size(const struct dpdk_device *device, const struct setup *setup) {
+    uint32_t each = setup->rx          // waiting to be filled by the device
+                    + setup->tx        // waiting to be sent or reclaimed
+                    + PACKET_BURST     // a received burst that the port handles
+                    + DPDK_BACKLOG_MAX // frames that the device has not taken yet
+                    + 2u * POOL_CACHE; // in the polling thread's cache, 1.5 times its size
+    if (device->has_member_queues) each += setup->rx + PACKET_BURST;
+    if (setup->groups > 1) each += DPDK_SHARE_FRAMES; // passed on to another group
+    return setup->groups * each + POOL_DRIVER;
 }
 
-// Asks the device to put the datagrams of each group into the group's own queue. If it can't do
-// that, they arrive in any queue, and the groups pass them on to each other (dpdk_share.h).
-// Describes the result. False: a flow rule has failed.
+static uint16_t receive_queues(const struct dpdk_device *device) {
+    return device->has_member_queues ? 2 * device->receives : device->receives;
+}
+
+// Describes how frames find their queues. False: a flow rule has failed.
 static bool steer_groups(const struct dpdk_device *device, uint16_t groups, char text[128]) {
-    for (uint16_t i = 1; i < device->receives; i++) {
-        const char *why = steer_group(device, i);
-        if (why == NULL) continue;
-        snprintf(text, 128, "in software, because the flow rule for group %u failed (%.60s)", i,
+    uint16_t group;
+    const char *why = dpdk_steer_groups(device, &group);
+    if (why != NULL) {
+        snprintf(text, 128, "in software, because the flow rule for group %u failed (%.60s)", group,
                  why);
         return false;
     }
     snprintf(text, 128, "%s",
-             groups == 1                 ? "not needed"
+             device->has_member_queues   ? "by the card, also for members"
+             : groups == 1               ? "not needed"
              : device->receives < groups ? "in software, because there are too few queues"
                                          : "by the card");
     return true;
@@ -103,17 +86,18 @@ static void steer_and_describe(const struct dpdk_device *device, const struct se
     struct rte_ether_addr address;
     memcpy(&address, device->host.mac, NET_MAC_BYTES);
     rte_ether_format_addr(mac, sizeof mac, &address);
-    rte_eth_dev_get_name_by_port(device->id, link->name);
+    dpdk_name_of(device->id, link->name);
     link->degraded = !steer_groups(device, setup->groups, steering) && !device->is_virtual;
     link->is_virtual = device->is_virtual;
     if (setup->socket != SOCKET_ID_ANY)
         snprintf(numa, sizeof numa, ", NUMA node %d", setup->socket);
     bool checks = (setup->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_UDP_CKSUM) != 0;
-    snprintf(
-        link->setup, sizeof link->setup,
-        "%.24s, %s%s; queues: %u rx of %u, %u tx of %u; checksum offloads: %s; steering: %s",
-        setup->info.driver_name, mac, numa, device->receives, setup->rx, setup->groups, setup->tx,
-        device->offload_flags ? (checks ? "rx, tx" : "tx") : (checks ? "rx" : "none"), steering);
+    snprintf(link->setup, sizeof link->setup,
+             "%.24s, %s%s; queues: %u rx of %u, %u tx of %u; checksum offloads: %s; steering: %s",
+             setup->info.driver_name, mac, numa, receive_queues(device), setup->rx, setup->groups,
+             setup->tx,
+             device->offload_flags ? (checks ? "rx, tx" : "tx") : (checks ? "rx" : "none"),
+             steering);
 }
 
 static int configure_device(struct dpdk_device *device, struct setup *setup) {
@@ -131,8 +115,13 @@ static int configure_device(struct dpdk_device *device, struct setup *setup) {
     setup->conf.intr_conf.rmv = (*setup->info.dev_flags & RTE_ETH_DEV_INTR_RMV) != 0;
     device->receives = RTE_MIN(setup->info.max_rx_queues, setup->groups);
     // A full queue would stop the others. igb refuses the flow rules for further queues anyway.
-    if (dpdk_drops_of(device->driver) & DROPS_NEED_BLOCK) device->receives = 1;
-    int result = rte_eth_dev_configure(device->id, device->receives, setup->groups, &setup->conf);
+    bool blocks = dpdk_drops_of(device->driver) & DROPS_NEED_BLOCK;
+    if (blocks) device->receives = 1;
+    device->has_member_queues = !blocks && !setup->of_client &&
+                                dpdk_steers_members(device->driver) &&
+                                setup->info.max_rx_queues >= 2 * setup->groups;
+    int result =
+        rte_eth_dev_configure(device->id, receive_queues(device), setup->groups, &setup->conf);
     return result != 0 ? result
                        : rte_eth_dev_adjust_nb_rx_tx_desc(device->id, &setup->rx, &setup->tx);
 }
@@ -146,7 +135,7 @@ bool dpdk_devices_are_free(const uint16_t *ids, uint32_t count, char error[256])
         char pool[RTE_MEMPOOL_NAMESIZE], name[RTE_ETH_NAME_MAX_LEN] = "";
         name_pool(ids[i], pool);
         if (rte_mempool_lookup(pool) == NULL) continue;
-        rte_eth_dev_get_name_by_port(ids[i], name);
+        dpdk_name_of(ids[i], name);
         snprintf(error, 256,
                  "another port of this process uses %.32s already: share that port, or set [port] "
                  "device to another device",
@@ -159,8 +148,8 @@ bool dpdk_devices_are_free(const uint16_t *ids, uint32_t count, char error[256])
 static bool try_pool(struct dpdk_device *device, const struct setup *setup) {
     char name[RTE_MEMPOOL_NAMESIZE];
     name_pool(device->id, name);
-    device->pool = rte_pktmbuf_pool_create(name, pool_size(setup->rx, setup->tx, setup->groups),
-                                           POOL_CACHE, 0, RTE_MBUF_DEFAULT_BUF_SIZE, setup->socket);
+    device->pool = rte_pktmbuf_pool_create(name, pool_size(device, setup), POOL_CACHE, 0,
+                                           RTE_MBUF_DEFAULT_BUF_SIZE, setup->socket);
     return device->pool != NULL;
 }
 
@@ -174,7 +163,7 @@ static bool create_pool(struct dpdk_device *device, struct setup *setup, char er
     snprintf(error, 256,
              "not enough memory for %u packet buffers (%s): reserve more hugepages or, with "
              "--no-huge, add -m to [port] eal, with 64 MiB for each device",
-             pool_size(setup->rx, setup->tx, setup->groups), rte_strerror(rte_errno));
+             pool_size(device, setup), rte_strerror(rte_errno));
     return false;
 }
 
@@ -185,10 +174,10 @@ static int set_up_queues(const struct dpdk_device *device, const struct setup *s
     conf.rx_drop_en = !(drops & DROPS_NEED_BLOCK);
     unsigned socket = (unsigned)setup->socket;
     int result = 0;
-    for (uint16_t i = 0; i < device->receives && result == 0; i++)
+    for (uint16_t i = 0; i < receive_queues(device) && result == 0; i++)
         result = rte_eth_rx_queue_setup(device->id, i, setup->rx, socket, &conf, device->pool);
     for (uint16_t i = 0; i < device->receives && result == 0 && drops & DROPS_NEED_MAP; i++)
-        result = rte_eth_dev_set_rx_queue_stats_mapping(device->id, i, (uint8_t)i);
+        result = dpdk_map_queue_drops(device->id, i);
     for (uint16_t i = 0; i < setup->groups && result == 0; i++)
         result = rte_eth_tx_queue_setup(device->id, i, setup->tx, socket, NULL);
     return result;
@@ -283,7 +272,7 @@ static bool leaves_host_connected(struct dpdk_device *device, bool take_over, ch
     device->cuts_host_off = device->interface != 0 && takes_frames && !take_over;
     if (!device->cuts_host_off || device->is_virtual || !interface_is_used(device->interface, use))
         return true;
-    rte_eth_dev_get_name_by_port(device->id, name);
+    dpdk_name_of(device->id, name);
     snprintf(error, 256,
              "the host uses %.24s (%.72s), and DPDK would cut it off. Choose another port or a "
              "virtual function, or use a socket. To take it anyway, turn on [port] take_over",
@@ -299,6 +288,7 @@ bool dpdk_device_open(struct dpdk_device *device, uint16_t id, struct port_link 
                                                        : DESCRIPTORS_LEAST),
         .tx = (uint16_t)(options->tx_queue_descriptors ? options->tx_queue_descriptors
                                                        : DESCRIPTORS_LEAST),
+        .of_client = options->of_client,
         .socket = rte_eth_dev_socket_id(id)};
     int result = rte_eth_dev_info_get(id, &setup.info);
     if (result != 0) {
@@ -320,6 +310,8 @@ bool dpdk_device_open(struct dpdk_device *device, uint16_t id, struct port_link 
         rte_mempool_free(device->pool);
         return false;
     }
+    device->socket = dpdk_packet_socket(device);
+    device->kernel_queue.is_raw = true;
     steer_and_describe(device, &setup, link);
     return true;
 }
@@ -344,6 +336,7 @@ bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_optio
     device->queue = queue->tx_queue;
     device->pool = queue->pool;
     device->borrowed = true;
+    device->socket = -1;
     device->driver = info.driver_name;
     device->trust = leaves_checksums_partial(info.driver_name) ? NET_TRUST_PARTIAL : 0;
     set_host(device, options);
@@ -351,13 +344,14 @@ bool dpdk_device_borrow(struct dpdk_device *device, const struct port_dpdk_optio
 }
 
 // If a flow rule fails, the groups pass frames on to each other.
-bool dpdk_device_restore(const struct dpdk_device *device) {
+bool dpdk_device_restore(const struct dpdk_device *device, bool *lost_rules) {
     struct rte_eth_dev_info info;
     struct rte_flow_error ignored;
-    if (device->receives > 1 && rte_eth_dev_info_get(device->id, &info) == 0 &&
-        !(info.dev_capa & RTE_ETH_DEV_CAPA_FLOW_RULE_KEEP)) {
+    *lost_rules = receive_queues(device) > 1 && rte_eth_dev_info_get(device->id, &info) == 0 &&
+                  !(info.dev_capa & RTE_ETH_DEV_CAPA_FLOW_RULE_KEEP);
+    if (*lost_rules) {
         rte_flow_flush(device->id, &ignored);
-        for (uint16_t i = 1; i < device->receives; i++) (void)steer_group(device, i);
+        (void)dpdk_steer_groups(device, &(uint16_t){0});
     }
     return open_multicast(device) == 0;
 }
@@ -400,16 +394,24 @@ void dpdk_device_join(struct dpdk_device *device, const struct dpdk_device *firs
     device->driver = first->driver;
     device->queue = (uint16_t)options->group;
     device->receives = first->receives;
+    device->has_member_queues = first->has_member_queues;
     device->trust = first->trust;
     device->offload_flags = first->offload_flags;
     device->pool = first->pool;
+    device->interface = first->interface;
+    device->socket = dpdk_packet_socket(device);
+    device->kernel_queue.is_raw = true;
     device->host = first->host;
     device->host.port = (uint16_t)options->endpoint;
 }
 
 void dpdk_device_leave(struct dpdk_device *device) {
-    rte_pktmbuf_free_bulk(device->received + device->received_at, device->received_count);
-    device->received_count = 0;
+    for (struct dpdk_received *one = device->received; one < device->received + 2; one++) {
+        rte_pktmbuf_free_bulk(one->frames + one->at, one->count);
+        one->count = 0;
+    }
+    rte_pktmbuf_free_bulk(device->backlog, device->backlog_count);
+    device->backlog_count = device->urgent_count = 0;
 }
 
 void dpdk_device_close(struct dpdk_device *device) {
@@ -423,18 +425,20 @@ void dpdk_device_close(struct dpdk_device *device) {
 
 // Vector drivers return nothing if they are asked for less than 4 or 8 frames. So this always asks for
 // a whole burst, and keeps the frames that the caller has no room for.
-uint32_t dpdk_device_receive(struct dpdk_device *device, struct rte_mbuf ***mbufs, uint32_t max) {
-    if (device->received_count == 0 && device->queue < device->receives) {
-        device->received_at = 0;
-        device->received_count =
-            rte_eth_rx_burst(device->id, device->queue, device->received, PACKET_BURST);
+uint32_t dpdk_device_receive(struct dpdk_device *device, bool of_members, struct rte_mbuf ***mbufs,
+                             uint32_t max) {
+    struct dpdk_received *received = &device->received[of_members];
+    if (received->count == 0 && device->queue < device->receives) {
+        uint16_t queue = of_members ? device->receives + device->queue : device->queue;
+        received->at = 0;
+        received->count = rte_eth_rx_burst(device->id, queue, received->frames, PACKET_BURST);
         COUNTER_ADD(device->polls, 1);
-        if (device->received_count != 0) COUNTER_ADD(device->arrived, device->received_count);
+        if (received->count != 0) COUNTER_ADD(device->arrived, received->count);
     }
-    uint32_t count = min_u32(device->received_count, max);
-    *mbufs = device->received + device->received_at;
-    device->received_at += count;
-    device->received_count -= count;
+    uint32_t count = min_u32(received->count, max);
+    *mbufs = received->frames + received->at;
+    received->at += count;
+    received->count -= count;
     return count;
 }
 
@@ -451,44 +455,65 @@ uint32_t dpdk_device_trust(const struct dpdk_device *device, const struct rte_mb
     return mbuf->ol_flags & RTE_MBUF_F_RX_VLAN_STRIPPED ? trust | NET_TRUST_VLAN : trust;
 }
 
-static void flush_answers(struct dpdk_device *device, struct dpdk_sent *sent) {
-    uint16_t total = (uint16_t)device->answer_count;
-    uint16_t taken = rte_eth_tx_burst(device->id, device->queue, device->answers, total);
-    if (taken < total) rte_pktmbuf_free_bulk(device->answers + taken, total - taken);
-    sent->full += total - taken;
-    COUNTER_ADD(device->accepted, taken);
-    device->answer_count = 0;
+struct rte_mbuf *dpdk_device_new_frame(struct dpdk_device *device, bool urgent) {
+    bool has_room = urgent ? device->urgent_count < DPDK_URGENT_MAX
+                           : device->backlog_count - device->urgent_count < DPDK_ORDINARY_MAX;
+    return has_room ? rte_pktmbuf_alloc(device->pool) : NULL;
+}
+
+void dpdk_device_enqueue(struct dpdk_device *device, struct rte_mbuf *mbuf, uint32_t length,
+                         bool urgent) {
+    mbuf->data_len = (uint16_t)length;
+    mbuf->pkt_len = length;
+    uint32_t place = urgent ? device->urgent_count++ : device->backlog_count;
+    for (uint32_t i = device->backlog_count++; i > place; i--)
+        device->backlog[i] = device->backlog[i - 1];
+    device->backlog[place] = mbuf;
+    device->has_new_frames = true;
+    send_queue_note_sent(&device->kernel_queue, 1, length);
 }
 
 // A driver may offer an offload that it refuses later: ENA does so for IPv6. Then this group
-// computes all checksums itself. Returns the number of staged frames that needed it.
+// computes all checksums itself. Returns the number of waiting frames that needed it.
 static uint32_t prepare_checksums(struct dpdk_device *device) {
-    uint16_t count = (uint16_t)device->staged_count;
-    uint16_t good = rte_eth_tx_prepare(device->id, device->queue, device->staged, count);
+    uint16_t count = (uint16_t)device->backlog_count, good = 0;
+    while (good < count && (device->backlog[good]->ol_flags & device->offload_flags) == 0) good++;
+    good += rte_eth_tx_prepare(device->id, device->queue, device->backlog + good, count - good);
     if (good == count) return 0;
+    uint32_t refused = 0;
     for (uint32_t i = good; i < count; i++) {
-        net_complete_checksums(&device->host, rte_pktmbuf_mtod(device->staged[i], uint8_t *));
-        device->staged[i]->ol_flags &= ~device->offload_flags;
+        struct rte_mbuf *mbuf = device->backlog[i];
+        if ((mbuf->ol_flags & device->offload_flags) == 0) continue; // not a datagram
+        net_complete_checksums(&device->host, rte_pktmbuf_mtod(mbuf, uint8_t *));
+        mbuf->ol_flags &= ~device->offload_flags;
+        refused++;
     }
-    device->offload_flags = 0;
-    return (uint32_t)(count - good);
+    if (refused > 0) device->offload_flags = 0;
+    return refused;
 }
 
-struct dpdk_sent dpdk_device_flush(struct dpdk_device *device) {
+struct dpdk_sent dpdk_device_flush(struct dpdk_device *device, uint64_t now_ns) {
     struct dpdk_sent sent = {0};
-    uint32_t ready = device->staged_count;
-    COUNTER_ADD(device->offered, 1);
-    if (ready > 0) {
+    if (device->has_new_frames) {
+        COUNTER_ADD(device->offered, 1);
         if (device->offload_flags) sent.refused = prepare_checksums(device);
-        sent.packets = rte_eth_tx_burst(device->id, device->queue, device->staged, (uint16_t)ready);
-        sent.bytes = device->staged_until[sent.packets];
-        sent.full = ready - sent.packets;
-        COUNTER_ADD(device->accepted, sent.packets);
-        if (sent.packets < ready) {
-            rte_pktmbuf_free_bulk(device->staged + sent.packets, ready - sent.packets);
-        }
-        device->staged_count = 0;
+        device->has_new_frames = false;
     }
-    if (device->answer_count > 0) flush_answers(device, &sent);
+    uint32_t taken = rte_eth_tx_burst(device->id, device->queue, device->backlog,
+                                      (uint16_t)device->backlog_count);
+    COUNTER_ADD(device->accepted, taken);
+    device->backlog_count -= taken;
+    device->urgent_count -= min_u32(taken, device->urgent_count);
+    if (device->backlog_count == 0) {
+        device->stuck_ns = 0;
+    } else if (taken > 0 || device->stuck_ns == 0) {
+        device->stuck_ns = now_ns + DPDK_STUCK_NS;
+        memmove(device->backlog, device->backlog + taken,
+                device->backlog_count * sizeof(struct rte_mbuf *));
+    } else if (now_ns >= device->stuck_ns) {
+        sent.dropped = device->backlog_count;
+        rte_pktmbuf_free_bulk(device->backlog, device->backlog_count);
+        device->backlog_count = device->urgent_count = 0;
+    }
     return sent;
 }

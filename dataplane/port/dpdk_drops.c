@@ -32,17 +32,17 @@ uint32_t dpdk_drops_of(const char *driver) {
                  {"net_vmxnet3"},
                  {"mlx5_pci"},
                  {"mlx5_auxiliary"}};
-    for (size_t i = 0; i < RTE_DIM(known); i++)
-        if (strcmp(driver, known[i].driver) == 0) return DROPS_EXACT | known[i].flags;
+    for (size_t i = 0; i < RTE_DIM(known); i++) {
+        if (strcmp(driver, known[i].driver) != 0) continue;
+        bool hidden = known[i].flags & DROPS_IN_QUEUES && !DPDK_HAS_QUEUE_DROPS;
+        return DROPS_EXACT | (hidden ? DROPS_NEED_BLOCK : known[i].flags);
+    }
     return 0;
 }
 
 // With other drivers, q_errors has damaged frames, or repeats imissed.
 uint64_t dpdk_drops_total(const char *driver, const struct rte_eth_stats *stats) {
-    uint64_t total = stats->imissed;
-    if (dpdk_drops_of(driver) & DROPS_IN_QUEUES)
-        for (size_t i = 0; i < RTE_DIM(stats->q_errors); i++) total += stats->q_errors[i];
-    return total;
+    return stats->imissed + (dpdk_drops_of(driver) & DROPS_IN_QUEUES ? dpdk_queue_drops(stats) : 0);
 }
 
 // ---------------------------------------------------------------- virtual devices
@@ -56,6 +56,22 @@ static bool is_packet_socket_of(int fd, const struct dpdk_device *devices, uint3
             strcmp(devices[i].driver, "net_af_packet") == 0)
             return true;
     return false;
+}
+
+// The driver opens the sockets in the order of its queues.
+int dpdk_packet_socket(const struct dpdk_device *device) {
+    DIR *files = opendir("/proc/self/fd");
+    int found = -1;
+    uint32_t seen = 0;
+    for (const struct dirent *entry;
+         files != NULL && found < 0 && (entry = readdir(files)) != NULL;) {
+        int fd = (int)strtol(entry->d_name, NULL, 10);
+        if (entry->d_name[0] != '.' && is_packet_socket_of(fd, device, 1) &&
+            seen++ == device->queue)
+            found = fd;
+    }
+    if (files != NULL) closedir(files);
+    return found;
 }
 
 // DPDK has no call for the sockets of its drivers.
@@ -75,7 +91,7 @@ void dpdk_kernel_drops_begin(struct dpdk_kernel_drops *drops, const struct dpdk_
 }
 
 // af_xdp's imissed is rx_dropped, which counts a lack of buffers. But its ring is full before that.
-// A packet socket forgets its count when it is read.
+// A packet socket forgets its count when it is read, so a driver that reads it too counts no drop twice.
 static uint64_t read_socket(const struct dpdk_socket *one) {
     struct xdp_statistics xdp = {.rx_ring_full = one->total};
     struct tpacket_stats packet = {0};

@@ -16,6 +16,8 @@
 #include <rte_lcore.h>
 #include <rte_log.h>
 
+#include "dpdk_releases.h"
+
 #define ARGUMENTS_MAX 64
 #define TEXT_MAX      2048
 
@@ -25,7 +27,7 @@ static char given[TEXT_MAX]; // the arguments of the first call
 static char text[TEXT_MAX];  // the same, split into words
 static char core[16];        // for --lcores
 static char log_level[80];   // for --log-level
-static char *words[ARGUMENTS_MAX + 8];
+static char *words[DPDK_WORDS_MAX];
 static char program[] = "conclave";
 
 static bool has_word(int count, const char *prefix) {
@@ -105,6 +107,24 @@ static void block_signals(sigset_t *before) {
     pthread_sigmask(SIG_BLOCK, &set, before);
 }
 
+static bool asks_for_help(const char *before, const char *word) {
+    bool is_short_form =
+        strlen(word) >= strlen("--he") && strncmp(word, "--help", strlen(word)) == 0;
+    return is_short_form || strcmp(word, "-h") == 0 || strcmp(word, "--log-level=help") == 0 ||
+           (strcmp(before, "--log-level") == 0 && strcmp(word, "help") == 0);
+}
+
+// False: DPDK would end the process.
+static bool try_arguments(int count, char error[256]) {
+    char said[DPDK_SAID_BYTES] = "they ask for help";
+    bool exits = false;
+    for (int i = 1; i < count; i++) exits |= asks_for_help(words[i - 1], words[i]);
+    if (!exits && !(DPDK_EXITS_ON_ERRORS && dpdk_eal_would_exit(count, words, said))) return true;
+    snprintf(error, 256, "DPDK refused its arguments \"%.90s\" (%s). Correct [port] eal", given,
+             said);
+    return false;
+}
+
 static bool start_eal(const char *arguments, char error[256]) {
     if (strlen(arguments) >= sizeof text) {
         snprintf(error, 256, "[port] eal is longer than %zu bytes: shorten it", sizeof text - 1);
@@ -115,6 +135,7 @@ static bool start_eal(const char *arguments, char error[256]) {
     int count = split_words(error);
     if (count < 0) return false;
     count = add_defaults(count);
+    if (!try_arguments(count, error)) return false;
     cpu_set_t allowed;
     int known = pthread_getaffinity_np(pthread_self(), sizeof allowed, &allowed);
     sigset_t signals;

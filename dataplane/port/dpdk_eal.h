@@ -31,6 +31,15 @@ void dpdk_eal_log_to(FILE *stream);
 // The level of the message that DPDK is writing to that stream on this thread.
 enum log_level dpdk_eal_log_level(void);
 
+// ---------------------------------------------------------------- dpdk_trial.c
+
+#define DPDK_WORDS_MAX  72 // EAL's arguments, with the program's name and those that are added
+#define DPDK_SAID_BYTES 100u
+
+// True: rte_eal_init() would end the process because of these arguments. `said` then has the first
+// line of DPDK's message, which may be empty. Forks a child for a moment.
+bool dpdk_eal_would_exit(int count, char **words, char said[DPDK_SAID_BYTES]);
+
 // ---------------------------------------------------------------- dpdk_advice.c
 // Finds out why DPDK lacks a card, from sysfs and from the drivers that are loaded.
 

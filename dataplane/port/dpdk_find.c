@@ -2,6 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <rte_dev.h>
+#include <rte_devargs.h>
+
 #include "dpdk_device.h"
 #include "dpdk_eal.h"
 
@@ -11,7 +14,7 @@ static void list_devices(char *text, size_t room) {
     text[0] = 0;
     RTE_ETH_FOREACH_DEV(id) {
         char name[RTE_ETH_NAME_MAX_LEN];
-        if (rte_eth_dev_get_name_by_port(id, name) != 0 || used + 1 >= room) continue;
+        if (dpdk_name_of(id, name) != 0 || used + 1 >= room) continue;
         int wrote = snprintf(text + used, room - used, "%s%s", used ? ", " : "", name);
         used += wrote > 0 ? (size_t)wrote : 0;
     }
@@ -91,6 +94,37 @@ uint32_t dpdk_devices_find(const char *names, uint16_t ids[PORT_DPDK_DEVICES_MAX
     if (count == 0)
         snprintf(error, 256, "[port] device is \"%.32s\", which names no device: name one", names);
     return count;
+}
+
+// The old arguments go with the device, so the new ones are written first.
+static bool probe_again(uint16_t id, struct rte_device *device, const char *arguments,
+                        char error[256]) {
+    char text[512];
+    snprintf(text, sizeof text, "%s,auto_reset=0%s%s", rte_dev_name(device),
+             arguments[0] != 0 ? "," : "", arguments);
+    rte_eth_dev_close(id);
+    int result = rte_dev_remove(device);
+    if (result == 0) result = rte_dev_probe(text);
+    if (result != 0)
+        snprintf(error, 256,
+                 "DPDK could not open an iavf device again (%s): add -a %.100s to [port] eal",
+                 rte_strerror(-result), text);
+    return result == 0;
+}
+
+bool dpdk_devices_report_resets(const uint16_t *ids, uint32_t count, char error[256]) {
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t id = ids[i];
+        struct rte_eth_dev_info info;
+        if (rte_eth_dev_info_get(id, &info) != 0 || strcmp(info.driver_name, "net_iavf") != 0)
+            continue;
+        const struct rte_devargs *given = rte_dev_devargs(info.device);
+        const char *arguments = given != NULL && given->args != NULL ? given->args : "";
+        if (strstr(arguments, "auto_reset") == NULL &&
+            !probe_again(id, info.device, arguments, error))
+            return false;
+    }
+    return true;
 }
 
 // 0: it has none.

@@ -28,15 +28,33 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "dpdk_eal.h"
 #include "dpdk_port.h"
 
 // A shorter silence is often just a thread that did not run.
 #define SILENCE_MIN_NS (20 * MS_NS)
+#define HOSTS_MIN      1024u
 
 static int dpdk_wait_fd(struct port *port) {
     return -1;
+}
+
+// NULL: there is no memory.
+static struct net_neighbours *create_neighbours(uint32_t hosts) {
+    uint64_t seed;
+    if (getrandom(&seed, sizeof seed, GRND_NONBLOCK) != sizeof seed) seed = rte_rdtsc();
+    void *memory = calloc(1, net_neighbours_bytes(hosts));
+    return memory != NULL ? net_neighbours_create(memory, hosts, seed) : NULL;
+}
+
+static void dpdk_grow(struct port *port, uint32_t hosts) {
+    struct port_dpdk *dpdk = (struct port_dpdk *)port;
+    struct net_neighbours *larger = hosts > dpdk->hosts ? create_neighbours(hosts) : NULL;
+    if (larger == NULL) return;
+    dpdk->hosts = hosts;
+    free(atomic_exchange(&dpdk->larger, larger));
 }
 
 static void dpdk_close(struct port *port) {
@@ -49,6 +67,8 @@ static void dpdk_close(struct port *port) {
         for (uint32_t i = 0; i < dpdk->device_count; i++) dpdk_device_close(&dpdk->devices[i]);
         free(dpdk->common);
     }
+    free(dpdk->larger);
+    free(dpdk->neighbours);
     free(dpdk);
 }
 
@@ -58,6 +78,8 @@ static const struct port_ops dpdk_ops = {
     .wait_fd = dpdk_wait_fd,
     .close = dpdk_close,
     .watch = dpdk_watch,
+    .is_congested = dpdk_is_congested,
+    .grow = dpdk_grow,
 };
 
 static bool check_options(const struct port_dpdk_options *options, char error[256]) {
@@ -87,7 +109,10 @@ static struct port_dpdk *create_port(const struct port_dpdk_options *options, ch
         aligned_alloc(CACHE_LINE_BYTES, ROUND_UP(sizeof *dpdk, CACHE_LINE_BYTES));
     const struct port_dpdk *first = (const struct port_dpdk *)options->first;
     struct dpdk_common *common = first != NULL ? first->common : calloc(1, sizeof *common);
-    if (dpdk == NULL || common == NULL) {
+    uint32_t hosts = max_u32(options->hosts, HOSTS_MIN);
+    struct net_neighbours *neighbours = create_neighbours(hosts);
+    if (dpdk == NULL || common == NULL || neighbours == NULL) {
+        free(neighbours);
         free(dpdk);
         if (first == NULL) free(common);
         snprintf(error, 256, "not enough memory for a DPDK port");
@@ -97,6 +122,9 @@ static struct port_dpdk *create_port(const struct port_dpdk_options *options, ch
     dpdk->port.ops = &dpdk_ops;
     dpdk->port.endpoint = options->endpoint;
     dpdk->group = options->group;
+    dpdk->of_client = options->of_client;
+    dpdk->neighbours = neighbours;
+    dpdk->hosts = hosts;
     dpdk->common = common;
     common->ports[dpdk->group] = dpdk;
     return dpdk;
@@ -108,9 +136,12 @@ static struct port *finish_port(struct port_dpdk *dpdk, const struct port_dpdk_o
     dpdk->port.link_count = dpdk->common->link_count;
     dpdk->links.count = dpdk->device_count;
     dpdk->links.probes = options->probes;
-    dpdk->neighbours.budget = &dpdk->common->budget;
+    dpdk->neighbours->budget = &dpdk->common->budget;
+    dpdk->neighbours->router = options->gateway;
+    for (uint32_t i = 0; i < options->member_count; i++)
+        dpdk_expect_member(dpdk, &options->members[i]);
     if (dpdk->device_count > 1)
-        dpdk->neighbours.silence_ns = max_u64(options->silence_ns, SILENCE_MIN_NS);
+        dpdk->neighbours->silence_ns = max_u64(options->silence_ns, SILENCE_MIN_NS);
     return &dpdk->port;
 }
 
@@ -161,6 +192,9 @@ struct port *port_dpdk_open(const struct port_dpdk_options *options, char error[
     if (!dpdk_eal_start(options->eal, error)) return NULL;
     uint32_t device_count = dpdk_devices_find(options->device, ids, error);
     if (device_count == 0 || !dpdk_devices_are_free(ids, device_count, error)) return NULL;
+    if (DPDK_IAVF_RESETS_ITSELF && (!dpdk_devices_report_resets(ids, device_count, error) ||
+                                    dpdk_devices_find(options->device, ids, error) != device_count))
+        return NULL;
     struct port_dpdk *dpdk = create_port(options, error);
     if (dpdk == NULL) return NULL;
     if (open_devices(dpdk, options, ids, device_count, error)) return finish_port(dpdk, options);

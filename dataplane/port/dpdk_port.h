@@ -8,6 +8,7 @@
 #include "dpdk_device.h"
 #include "dpdk_share.h"
 #include "net_links.h"
+#include "net_pending.h"
 #include "port/port.h"
 
 // What the polling thread of the first group and the slow task tell each other about a link.
@@ -30,7 +31,9 @@ struct dpdk_card {                 // what the slow task knows
     struct dpdk_xdp_watch xdp; // zeros with other drivers
     enum dpdk_carrier carrier;
     bool had_carrier;
-    bool logged_offload, logged_host_use;
+    bool logged_offload, logged_host_use, logged_rule;
+    char refused_rule[64]; // why the card has refused a rule for a member. Empty: it has not
+    struct dpdk_member_rule rules[WIRE_GROUPS_MAX][DPDK_MEMBERS_MAX];
     uint32_t host_reading; // the reading at which to check next whether the host uses the card
     enum port_link_state reported;
 };
@@ -60,7 +63,18 @@ struct port_dpdk {
     struct dpdk_device devices[PORT_DPDK_DEVICES_MAX];
     struct net_links links;                        // only the first group acts on them
     uint64_t conflict_macs[PORT_DPDK_DEVICES_MAX]; // the MAC in the last conflict on each link
-    struct net_neighbours neighbours;
+    bool of_client;
+    bool has_learned; // a MAC address, while datagrams were waiting for one
+    struct net_neighbours *neighbours;
+    // From grow(), until the polling thread takes the table. NULL: there is none.
+    _Atomic(struct net_neighbours *) larger;
+    uint32_t hosts;      // of the newest table
+    struct dpdk_member { // the nodes to which the port has last sent something
+        uint16_t id;
+        uint64_t sent_ns;
+        _Atomic uint64_t endpoint; // the slow task makes a flow rule for it. 0: free
+    } members[DPDK_MEMBERS_MAX];
+    struct net_pending pending;
 };
 static_assert(PORT_DPDK_DEVICES_MAX == NET_LINKS_MAX, "each device is a link");
 
@@ -68,11 +82,15 @@ static_assert(PORT_DPDK_DEVICES_MAX == NET_LINKS_MAX, "each device is a link");
 void dpdk_watch_begin(struct port_dpdk *dpdk);
 void dpdk_watch_end(struct port_dpdk *dpdk);
 
+// Makes the port ready for this member: keeps its MAC address, and steers its datagrams.
+void dpdk_expect_member(struct port_dpdk *dpdk, const struct port_member *member);
+
 // For struct port_ops: receive, send, and the slow task, which returns lines for the log.
 uint32_t dpdk_rx_burst(struct port *port, uint64_t now_ns, struct packet *const *packets,
                        uint32_t max);
 uint32_t dpdk_tx_burst(struct port *port, uint64_t now_ns, struct packet *const *packets,
                        uint32_t total);
+bool dpdk_is_congested(struct port *port, uint64_t now_ns);
 enum log_level dpdk_watch(struct port *port, uint64_t now_ns, char text[PORT_TEXT_BYTES]);
 
 #endif

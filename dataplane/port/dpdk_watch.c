@@ -11,7 +11,6 @@
 
 #include <rte_cycles.h>
 #include <rte_timer.h>
-#include <rte_version.h>
 
 #include "dpdk_port.h"
 #include "interface.h"
@@ -34,21 +33,17 @@ static const struct {
 } events[] = {
     {RTE_ETH_EVENT_INTR_RESET, "was reset"},
     {RTE_ETH_EVENT_INTR_RMV, "was removed"},
-#if RTE_VERSION >= RTE_VERSION_NUM(22, 11, 0, 0)
     {RTE_ETH_EVENT_ERR_RECOVERING, NULL},
     {RTE_ETH_EVENT_RECOVERY_SUCCESS, NULL},
     {RTE_ETH_EVENT_RECOVERY_FAILED, "could not recover from an error"},
-#endif
 };
 
 static int on_event(uint16_t id, enum rte_eth_event_type type, void *context, void *result) {
     struct dpdk_card *card = context;
     for (size_t i = 0; i < RTE_DIM(events); i++)
         if (events[i].type == type && events[i].failure != NULL) card->failure = events[i].failure;
-#if RTE_VERSION >= RTE_VERSION_NUM(22, 11, 0, 0)
     if (type == RTE_ETH_EVENT_RECOVERY_SUCCESS) card->recovered = true;
     card->recovering = type == RTE_ETH_EVENT_ERR_RECOVERING;
-#endif
     return 0;
 }
 
@@ -160,9 +155,26 @@ static void finish_recovery(struct port_dpdk *dpdk, uint32_t link) {
     card->recovery_readings = 0;
     card->health = (struct card_health){0};
     port_count(&dpdk->port, PORT_COUNT_CARD_RECOVERIES, 1);
-    if (!dpdk_device_restore(&dpdk->devices[link]))
+    bool lost_rules;
+    if (!dpdk_device_restore(&dpdk->devices[link], &lost_rules))
         card->failure = "has recovered from an error, but refuses its multicast filter";
+    if (lost_rules) memset(card->rules, 0, sizeof card->rules);
     dpdk->common->signals[link].announce = true;
+}
+
+// Gives each member that a group has sent something to a rule for that group's queue.
+static void steer_members(struct port_dpdk *dpdk, uint32_t link) {
+    struct dpdk_card *card = &dpdk->common->cards[link];
+    for (uint16_t group = 0; group < dpdk->devices[link].receives; group++) {
+        const struct port_dpdk *port = dpdk->common->ports[group];
+        for (uint32_t i = 0; port != NULL && i < DPDK_MEMBERS_MAX; i++) {
+            struct dpdk_member_rule *rule = &card->rules[group][i];
+            uint64_t endpoint = port->members[i].endpoint;
+            if (endpoint == rule->endpoint) continue;
+            const char *why = dpdk_steer_member(&dpdk->devices[link], group, rule, endpoint);
+            if (why != NULL) snprintf(card->refused_rule, sizeof card->refused_rule, "%s", why);
+        }
+    }
 }
 
 // DPDK forbids calls that control a card while its driver repairs it.
@@ -175,6 +187,7 @@ static void read_link(struct port_dpdk *dpdk, uint32_t link) {
     if (!up && dpdk_device_is_gone(&dpdk->devices[link])) card->failure = "was removed";
     dpdk->common->signals[link].down = !up;
     card->had_carrier |= up;
+    if (up && dpdk->devices[link].has_member_queues) steer_members(dpdk, link);
     if (!up) dpdk->common->links[link].card.speed_mbps = 0;
 }
 
@@ -273,6 +286,18 @@ static bool report_offload(struct dpdk_common *common, uint32_t link, char text[
     return true;
 }
 
+static bool report_rule(struct dpdk_common *common, uint32_t link, char text[PORT_TEXT_BYTES]) {
+    struct dpdk_card *card = &common->cards[link];
+    if (card->logged_rule || card->refused_rule[0] == 0) return false;
+    card->logged_rule = true;
+    snprintf(text, PORT_TEXT_BYTES,
+             "link %s: the card refuses a flow rule (%s), so a member shares the receive queue of "
+             "clients. That matters only if port.card_rx_missed rises: then raise [port] "
+             "rx_descriptors",
+             common->links[link].name, card->refused_rule);
+    return true;
+}
+
 static bool report_host_uses_link(struct port_dpdk *dpdk, uint32_t link,
                                   char text[PORT_TEXT_BYTES]) {
     const struct dpdk_device *device = &dpdk->devices[link];
@@ -312,6 +337,7 @@ enum log_level dpdk_watch(struct port *port, uint64_t now_ns, char text[PORT_TEX
         struct dpdk_card *card = &common->cards[i];
         if (report_offload(common, i, text) || report_host_uses_link(dpdk, i, text))
             return LEVEL_WARNING;
+        if (report_rule(common, i, text)) return LEVEL_INFO;
         uint64_t conflict_mac = common->signals[i].conflict_mac;
         enum port_link_state state = state_of(common, i, conflict_mac);
         common->links[i].state = state;

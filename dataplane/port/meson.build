@@ -3,11 +3,12 @@
 inc_port = [inc_wire, inc_dataplane, include_directories('.')]
 
 conclave_port = static_library('conclave_port', 'port.c', 'port_udp.c', 'udp_sources.c', 'counters.c',
-  'card_drivers.c', 'capture_ring.c',
+  'card_drivers.c', 'capture_ring.c', 'send_queue.c',
   include_directories: inc_port, dependencies: names_dep)
 port_udp_dep = declare_dependency(link_with: conclave_port, dependencies: names_dep, include_directories: inc_port)
 
 conclave_net = static_library('conclave_net', 'net_frame.c', 'net_ipv6.c', 'net_neighbours.c', 'net_links.c',
+  'net_pending.c',
   include_directories: inc_port, dependencies: names_dep)
 net_dep = declare_dependency(link_with: conclave_net, dependencies: names_dep, include_directories: inc_port)
 
@@ -18,7 +19,7 @@ dpdk_dep = declare_dependency(dependencies: dependency('libdpdk', include_type: 
   compile_args: '-DRTE_USE_C11_MEM_MODEL')
 conclave_port_dpdk = static_library('conclave_port_dpdk', 'port_dpdk.c', 'dpdk_device.c', 'dpdk_share.c', 'dpdk_eal.c',
   'dpdk_find.c', 'dpdk_open.c', 'dpdk_watch.c', 'dpdk_xdp.c', 'dpdk_facts.c', 'dpdk_advice.c', 'card_health.c',
-  'dpdk_drops.c', 'interface.c',
+  'dpdk_drops.c', 'dpdk_steering.c', 'dpdk_trial.c', 'interface.c',
   include_directories: inc_port, dependencies: [dpdk_dep, dependency('libxdp', include_type: 'system'),
     dependency('libbpf', include_type: 'system')])
 port_dpdk_dep = declare_dependency(link_with: [conclave_port_dpdk, conclave_net, conclave_port],

@@ -3,9 +3,10 @@
 // passes in the time, and sends the ARP requests on all its links. The time of a call may be a
 // little earlier than that of the previous one.
 //
-// The table has a fixed size. An address can only be in one small set of entries, and a new address
-// replaces the least recently used entry of its set. So a flood of invented addresses can make the
-// node ask for a neighbour again, but causes neither more memory nor a longer search.
+// The table holds as many hosts as it was created for, whatever their addresses are. Each entry is
+// in one of three classes, and can only replace the least recently used entry of its own class. So
+// no flood of senders evicts a member or the router, and a search for an unknown address evicts no
+// known one.
 //
 // ARP confirms an entry, and so does every accepted frame from the same MAC. After
 // NET_NEIGHBOUR_STALE_NS without a confirmation, the node asks for the address again, but still
@@ -21,13 +22,15 @@
 #define CONCLAVE_NET_NEIGHBOURS_H
 
 #include <stdatomic.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base.h"
 #include "net_frame.h"
 
-#define NET_NEIGHBOUR_SETS       256u // power of two
-#define NET_NEIGHBOUR_WAYS       4u
+#define NET_NEIGHBOURS_KEPT_MAX   256u // more than all addresses of all members
+#define NET_NEIGHBOURS_WANTED_MAX 256u
+
 #define NET_NEIGHBOUR_ASK_NS     (100 * MS_NS) // between the first two ARP requests for a neighbour
 #define NET_NEIGHBOUR_ASK_MAX_NS (2 * SECOND_NS)
 #define NET_NEIGHBOUR_STALE_NS   (30 * SECOND_NS)
@@ -35,34 +38,58 @@
 
 // Switches with ARP inspection shut a port that sends more than 15 ARP packets in a second. The
 // budget allows a burst, and then three requests a second. Only urgent requests may use the second
-// half of the burst: the first few for an unknown neighbour or a silent node.
+// half of the burst: the first few for a member or the router.
 #define NET_BUDGET_BURST  10u
 #define NET_BUDGET_GAP_NS (SECOND_NS / 3)
 struct net_budget {           // the groups of a node share it
     _Atomic uint64_t full_ns; // when the whole burst is available again
 };
 
+enum net_class : uint8_t {
+    NET_CLASS_FREE,
+    NET_CLASS_KEPT,   // members and the router
+    NET_CLASS_KNOWN,  // other hosts that have been heard
+    NET_CLASS_WANTED, // other hosts that have only been asked for
+    NET_CLASSES
+};
+
 struct net_neighbour {
-    uint64_t address;        // 0: this entry is free
+    uint64_t address;
     uint64_t confirmed_ns;   // the last confirmation
     uint64_t first_asked_ns; // the first ARP request since then
     uint64_t asked_ns;       // the last ARP request
-    uint64_t used_ns;        // the last search or confirmation
     uint64_t sent_ns;        // the first datagram without an answer
+    uint32_t next;           // in its bucket. 0: none
+    uint32_t older, newer;   // in the ring of its class
+    uint32_t used_s;         // the last search or confirmation
     uint8_t mac[NET_MAC_BYTES];
+    enum net_class class;
     uint8_t link;
-    uint8_t requests; // recent ARP requests that no datagram has followed
-    bool resolved;    // mac and link are valid
-    bool asking;      // there is no answer to the ARP requests yet
-    bool waiting;     // sent_ns is valid
+    uint8_t requests;  // recent ARP requests that no datagram has followed
+    bool resolved : 1; // mac and link are valid
+    bool asking : 1;   // there is no answer to the ARP requests yet
+    bool waiting : 1;  // sent_ns is valid
 };
 
-struct net_neighbours {        // an empty table is all zeros
+struct net_neighbours {
     struct net_budget *budget; // NULL: no limit
     uint64_t silence_ns;       // 0: there is only one link
     uint32_t bad_links;        // a bit for each link that is known not to work
-    struct net_neighbour entries[NET_NEIGHBOUR_SETS][NET_NEIGHBOUR_WAYS];
+    uint64_t router;           // its address. 0: there is none
+    uint64_t evictions;        // of known hosts that were used within NET_NEIGHBOUR_STALE_NS
+    // Only net_neighbours.c uses the rest.
+    uint64_t multiplier;
+    uint32_t hosts, used, bucket_shift, counts[NET_CLASSES];
+    uint32_t *buckets;
+    struct net_neighbour entries[]; // the first NET_CLASSES are the heads of the rings
 };
+
+size_t net_neighbours_bytes(uint32_t hosts);
+// Makes an empty table for `hosts` hosts besides the members and the router, in zeroed memory of
+// that size. `seed` is random, so that no sender can choose addresses that make a search long.
+struct net_neighbours *net_neighbours_create(void *memory, uint32_t hosts, uint64_t seed);
+// Copies all entries and settings into an empty table for at least as many hosts.
+void net_neighbours_copy(struct net_neighbours *to, const struct net_neighbours *from);
 
 struct net_route {
     bool ready;     // mac and link are valid
@@ -72,9 +99,12 @@ struct net_route {
     uint8_t mac[NET_MAC_BYTES];
 };
 // Returns where to send a datagram for this neighbour. Adds an entry if there is none. `to_member`:
-// the datagram is for another node and not for a client, so its ARP requests are urgent.
+// the datagram is for another node and not for a client. The entry is then kept, and its ARP
+// requests are urgent.
 struct net_route net_neighbours_find(struct net_neighbours *table, uint64_t now_ns,
                                      uint64_t address, bool to_member);
+// Adds a kept entry for a member, so that any ARP packet or datagram of that member resolves it.
+void net_neighbours_keep(struct net_neighbours *table, uint64_t address);
 // Returns the neighbour's entry if its MAC is known, and otherwise NULL. Changes nothing.
 const struct net_neighbour *net_neighbours_peek(struct net_neighbours *table, uint64_t address);
 

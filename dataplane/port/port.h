@@ -65,8 +65,8 @@ struct port_ops {
     // wait_fd() does not report.
     uint32_t (*rx_burst)(struct port *port, uint64_t now_ns, struct packet *const *packets,
                          uint32_t count);
-    // Returns the number of packets sent. The port drops and counts the others: datagrams can
-    // always be lost, and waiting would stop the stage.
+    // Returns the number of packets that the port has sent, or keeps for a later poll. It drops and
+    // counts the others: datagrams can always be lost, and waiting would stop the stage.
     uint32_t (*tx_burst)(struct port *port, uint64_t now_ns, struct packet *const *packets,
                          uint32_t count);
     // A file descriptor that is readable when a packet waits. -1: there is none, the port has to be
@@ -77,6 +77,11 @@ struct port_ops {
     // a second on the thread that opened the port, also while another thread polls. Returns the level
     // of a line for the log; call it again until that is LEVEL_NONE.
     enum log_level (*watch)(struct port *port, uint64_t now_ns, char text[PORT_TEXT_BYTES]);
+    // May be NULL. True: the link is behind, and more datagrams for clients would delay those for
+    // members. False: the port has room for two bursts. A link that sends nothing is not congested.
+    bool (*is_congested)(struct port *port, uint64_t now_ns);
+    // May be NULL. Raises port_dpdk_options.hosts, if there is memory. One other thread may call it.
+    void (*grow)(struct port *port, uint32_t hosts);
 };
 
 struct port {
@@ -122,6 +127,11 @@ struct port_dpdk_queue { // a send queue of a device that the application starts
     struct rte_mempool *pool;
 };
 
+struct port_member {
+    uint16_t id;
+    uint64_t endpoint;
+};
+
 struct port_dpdk_options {
     uint64_t endpoint; // address and UDP port of this node
     const char *eal;   // EAL arguments, separated by blanks, without the program's name
@@ -136,6 +146,10 @@ struct port_dpdk_options {
     uint8_t dscp;          // 0 to 63, for all IP packets that the port sends
     bool take_over;        // also open a card that the host uses, and so cut the host off
     bool probes;           // look for another machine with this address before announcing it
+    uint32_t hosts;        // whose MAC addresses it must know at the same time. At least 1,024
+    // The other nodes, as far as they are known yet. Later ones show in packet.to_node.
+    const struct port_member *members;
+    uint32_t member_count;
     // With several links: how long a neighbour may not answer before the port asks for it on all
     // links. The port takes at least 20 ms.
     uint64_t silence_ns;
@@ -145,6 +159,7 @@ struct port_dpdk_options {
     uint32_t groups; // 0: the node has only one group
     uint32_t group;
     struct port *first; // NULL: this is the first group
+    bool of_client;     // all its datagrams go to nodes
     // For clients: the number of further UDP ports after the first one. See packet.port_offset.
     uint16_t more_ports;
     // For clients, instead of eal and device. Frames then arrive only through port_dpdk_take().
@@ -156,9 +171,6 @@ struct port *port_dpdk_open(const struct port_dpdk_options *options, char error[
 
 // Sleeps until all devices have a link, at most for wait_ms. False: no device has a link.
 bool port_dpdk_wait_for_links(struct port *port, uint32_t wait_ms);
-// True: a packet to this endpoint would be dropped now, because a MAC address is not known yet. The
-// port then sends an ARP request.
-bool port_dpdk_resolving(struct port *port, uint64_t now_ns, uint64_t endpoint);
 // Offers the port a frame from the application's device. True: the frame had a datagram for this
 // port, which is now in `packet`, and the frame is freed. False: the caller keeps the frame, even
 // if it is an ARP packet that the port has learned from or answered.

@@ -5,13 +5,15 @@
 // A received burst has up to 32 frames. The port parses them (net_frame.h), copies the datagrams
 // into the caller's packets, replies to ARP and ping, and learns the addresses of neighbours. To
 // send, it copies the caller's packets behind new headers, and gives them to the cards, with one
-// call for each card. It drops and counts frames that a card has no room for.
+// call for each card. Frames that a card has no room for wait for the next poll, those for members
+// first (dpdk_device.h). A datagram for an unknown MAC address waits too (net_pending.h).
 //
 // A node may have several links, for example a cable to each other node and one to the clients, or
 // two switches. Its address is the same on all links. The port learns the link of a neighbour
 // together with its MAC. It asks for unknown and silent neighbours on all links (net_neighbours.h),
 // and checks links that it does not use (net_links.h).
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -29,64 +31,56 @@ static void capture_frames(struct port_dpdk *dpdk, const struct dpdk_device *dev
                                mbufs[i]->pkt_len);
 }
 
-// Returns the number of datagrams that were sent.
-static uint32_t flush_device(struct port_dpdk *dpdk, struct dpdk_device *device) {
-    if (device->staged_count + device->answer_count == 0) return 0;
-    capture_frames(dpdk, device, CAPTURE_SENT, device->staged, device->staged_count);
-    capture_frames(dpdk, device, CAPTURE_SENT, device->answers, device->answer_count);
-    struct dpdk_sent sent = dpdk_device_flush(device);
-    if (sent.full != 0) port_count(&dpdk->port, PORT_COUNT_TX_DROP_FULL, sent.full);
+static void flush_device(struct port_dpdk *dpdk, struct dpdk_device *device, uint64_t now_ns) {
+    if (device->backlog_count == 0) return;
+    struct dpdk_sent sent = dpdk_device_flush(device, now_ns);
+    if (device->backlog_count != 0) port_count(&dpdk->port, PORT_COUNT_TX_RETRIES, 1);
+    if (sent.dropped != 0) port_count(&dpdk->port, PORT_COUNT_TX_DROP_FULL, sent.dropped);
     if (sent.refused != 0) {
         port_count(&dpdk->port, PORT_COUNT_TX_OFFLOAD_REFUSED, sent.refused);
         dpdk->common->signals[device - dpdk->devices].refused_offload = true;
     }
-    if (sent.packets == 0) return 0;
-    port_count(&dpdk->port, PORT_COUNT_TX_PACKETS, sent.packets);
-    port_count(&dpdk->port, PORT_COUNT_TX_BYTES, sent.bytes);
-    return sent.packets;
 }
 
-static uint32_t flush_devices(struct port_dpdk *dpdk) {
-    uint32_t sent = 0;
-    for (uint32_t i = 0; i < dpdk->device_count; i++) sent += flush_device(dpdk, &dpdk->devices[i]);
-    return sent;
+static void flush_devices(struct port_dpdk *dpdk, uint64_t now_ns) {
+    for (uint32_t i = 0; i < dpdk->device_count; i++) flush_device(dpdk, &dpdk->devices[i], now_ns);
 }
 
-// ---------------------------------------------------------------- ARP and ICMP
-
-// A buffer for a frame of the port itself. NULL: there is none left.
-static struct rte_mbuf *alloc_own_frame(struct port_dpdk *dpdk, struct dpdk_device *device) {
-    struct rte_mbuf *mbuf = NULL;
-    if (device->answer_count < DPDK_ANSWERS_MAX) mbuf = rte_pktmbuf_alloc(device->pool);
+// NULL: the frame is dropped.
+static struct rte_mbuf *new_frame(struct port_dpdk *dpdk, struct dpdk_device *device, bool urgent) {
+    struct rte_mbuf *mbuf = dpdk_device_new_frame(device, urgent);
     if (mbuf == NULL) port_count(&dpdk->port, PORT_COUNT_TX_DROP_FULL, 1);
     return mbuf;
 }
 
-static void queue_own_frame(struct dpdk_device *device, struct rte_mbuf *mbuf, uint32_t length) {
-    mbuf->data_len = (uint16_t)length;
-    mbuf->pkt_len = length;
-    device->answers[device->answer_count++] = mbuf;
+static void enqueue_frame(struct port_dpdk *dpdk, struct dpdk_device *device, struct rte_mbuf *mbuf,
+                          uint32_t length, bool urgent) {
+    dpdk_device_enqueue(device, mbuf, length, urgent);
+    capture_frames(dpdk, device, CAPTURE_SENT, &mbuf, 1);
 }
 
+// ---------------------------------------------------------------- ARP and ICMP
+
 static void send_arp_request(struct port_dpdk *dpdk, struct dpdk_device *device, uint64_t address) {
-    struct rte_mbuf *mbuf = alloc_own_frame(dpdk, device);
+    struct rte_mbuf *mbuf = new_frame(dpdk, device, true);
     if (mbuf == NULL) return;
     uint8_t *out = rte_pktmbuf_mtod(mbuf, uint8_t *);
-    queue_own_frame(device, mbuf, net_build_arp_request(&device->host, address, out));
+    enqueue_frame(dpdk, device, mbuf, net_build_arp_request(&device->host, address, out), true);
     port_count(&dpdk->port, PORT_COUNT_ARP_SENT, 1);
 }
 
 static void build_own_frame(struct port_dpdk *dpdk, struct dpdk_device *device,
                             uint32_t (*build)(const struct net_host *host, uint8_t *out)) {
-    struct rte_mbuf *mbuf = alloc_own_frame(dpdk, device);
+    struct rte_mbuf *mbuf = new_frame(dpdk, device, true);
     if (mbuf != NULL)
-        queue_own_frame(device, mbuf, build(&device->host, rte_pktmbuf_mtod(mbuf, uint8_t *)));
+        enqueue_frame(dpdk, device, mbuf, build(&device->host, rte_pktmbuf_mtod(mbuf, uint8_t *)),
+                      true);
 }
 
 // Asks for the neighbour on all links if that is due. The caller flushes the devices.
 static struct net_route find_route(struct port_dpdk *dpdk, uint64_t now_ns, uint64_t hop,
                                    bool to_member) {
-    struct net_route route = net_neighbours_find(&dpdk->neighbours, now_ns, hop, to_member);
+    struct net_route route = net_neighbours_find(dpdk->neighbours, now_ns, hop, to_member);
     if (route.postponed) port_count(&dpdk->port, PORT_COUNT_ARP_POSTPONED, 1);
     for (uint32_t i = 0; route.ask && i < dpdk->device_count; i++)
         send_arp_request(dpdk, &dpdk->devices[i], hop);
@@ -95,14 +89,136 @@ static struct net_route find_route(struct port_dpdk *dpdk, uint64_t now_ns, uint
 
 static void reply_to(struct port_dpdk *dpdk, struct dpdk_device *device, enum net_verdict verdict,
                      const struct net_parsed *parsed) {
-    struct rte_mbuf *mbuf = alloc_own_frame(dpdk, device);
+    bool arp = verdict == NET_ARP_REQUEST;
+    const struct net_neighbour *asker =
+        net_neighbours_peek(dpdk->neighbours, parsed->source_address);
+    bool urgent = arp && asker != NULL && asker->class == NET_CLASS_KEPT;
+    struct rte_mbuf *mbuf = new_frame(dpdk, device, urgent);
     if (mbuf == NULL) return;
     uint8_t *out = rte_pktmbuf_mtod(mbuf, uint8_t *);
-    bool arp = verdict == NET_ARP_REQUEST;
-    queue_own_frame(device, mbuf,
-                    arp ? net_build_arp_reply(&device->host, parsed, out)
-                        : net_build_echo_reply(&device->host, parsed, out));
+    enqueue_frame(dpdk, device, mbuf,
+                  arp ? net_build_arp_reply(&device->host, parsed, out)
+                      : net_build_echo_reply(&device->host, parsed, out),
+                  urgent);
     port_count(&dpdk->port, arp ? PORT_COUNT_ARP_REQUESTS : PORT_COUNT_ICMP_ECHO, 1);
+}
+
+// ---------------------------------------------------------------- sending
+
+// False: the datagram was dropped.
+static bool enqueue_datagram(struct port_dpdk *dpdk, const struct net_route *route,
+                             const struct packet *packet) {
+    struct dpdk_device *device = &dpdk->devices[route->link];
+    bool urgent = packet->to_node != 0 || dpdk->of_client;
+    struct rte_mbuf *mbuf = new_frame(dpdk, device, urgent);
+    if (mbuf == NULL) return false;
+    struct net_host from = device->host;
+    if (from.more_ports != 0) from.port += packet->port_offset;
+    uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+    memcpy(frame + net_headers_bytes(&from), packet->data, packet->length);
+    enum net_checksums checksums = device->offload_flags ? NET_CHECKSUM_DEVICE : NET_CHECKSUM_FULL;
+    uint32_t length =
+        net_build_udp(&from, route->mac, packet->endpoint, packet->length, checksums, frame);
+    mbuf->ol_flags |= device->offload_flags;
+    mbuf->l2_len = net_ethernet_bytes(&from);
+    mbuf->l3_len = net_ip_bytes(&from);
+    enqueue_frame(dpdk, device, mbuf, length, urgent);
+    port_count(&dpdk->port, PORT_COUNT_TX_PACKETS, 1);
+    port_count(&dpdk->port, PORT_COUNT_TX_BYTES, packet->length);
+    return true;
+}
+
+// Sends the waiting datagrams whose neighbour has answered, asks again for the others, and drops
+// those that have waited too long.
+static void send_pending(struct port_dpdk *dpdk, uint64_t now_ns) {
+    struct net_pending *pending = &dpdk->pending;
+    dpdk->has_learned = false;
+    for (uint32_t i = 0; i < pending->count;) {
+        const struct net_waiting *one = &pending->list[i];
+        if (now_ns >= one->until_ns) {
+            port_count(&dpdk->port, PORT_COUNT_TX_DROP_UNRESOLVED, 1);
+            net_pending_remove(pending, i);
+            continue;
+        }
+        struct net_route route = find_route(dpdk, now_ns, one->hop, one->to_member);
+        if (!route.ready) {
+            i++;
+            continue;
+        }
+        (void)enqueue_datagram(dpdk, &route, &pending->packets[one->slot]);
+        net_pending_remove(pending, i);
+        if (dpdk->devices[route.link].backlog_count >= PACKET_BURST) flush_devices(dpdk, now_ns);
+    }
+    flush_devices(dpdk, now_ns);
+}
+
+// A new member takes the place of the one to which the port has sent nothing for the longest time.
+static void note_member(struct port_dpdk *dpdk, uint64_t now_ns, uint16_t id, uint64_t endpoint) {
+    struct dpdk_member *member = dpdk->members;
+    for (struct dpdk_member *one = dpdk->members; one < dpdk->members + DPDK_MEMBERS_MAX; one++) {
+        if (one->id == id || one->sent_ns < member->sent_ns) member = one;
+        if (one->id == id) break;
+    }
+    member->id = id;
+    member->sent_ns = now_ns + 1;
+    atomic_store_explicit(&member->endpoint, endpoint, memory_order_relaxed);
+}
+
+void dpdk_expect_member(struct port_dpdk *dpdk, const struct port_member *member) {
+    uint64_t hop = net_next_hop(&dpdk->devices[0].host, net_address_of(member->endpoint));
+    if (hop == 0) return;
+    net_neighbours_keep(dpdk->neighbours, hop);
+    note_member(dpdk, 0, member->id, member->endpoint);
+}
+
+// False: the datagram was dropped.
+static bool send_packet(struct port_dpdk *dpdk, uint64_t now_ns, const struct packet *packet) {
+    assert(packet->length <= WIRE_FRAME_MAX);
+    const struct net_host *host = &dpdk->devices[0].host;
+    uint64_t hop = net_next_hop(host, net_address_of(packet->endpoint));
+    // With IPv6, only a long probe of the path (path.h) exceeds the MTU.
+    bool fits = net_ip_bytes(host) + NET_UDP_BYTES + packet->length <= NET_MTU;
+    if (hop == 0 || (uint16_t)packet->endpoint == 0 || !fits) {
+        port_count(&dpdk->port, PORT_COUNT_TX_ERRORS, 1);
+        return false;
+    }
+    if (packet->to_node != 0) {
+        net_links_note_peer(&dpdk->links, packet->to_node, hop);
+        note_member(dpdk, now_ns, packet->to_node, packet->endpoint);
+    }
+    bool to_member = packet->to_node != 0 || dpdk->of_client;
+    struct net_route route = find_route(dpdk, now_ns, hop, to_member);
+    if (route.ready) return enqueue_datagram(dpdk, &route, packet);
+    port_count(&dpdk->port, PORT_COUNT_TX_AWAITED_ARP, 1);
+    if (!net_pending_add(&dpdk->pending, now_ns, hop, to_member, packet))
+        port_count(&dpdk->port, PORT_COUNT_TX_DROP_UNRESOLVED, 1);
+    return true;
+}
+
+uint32_t dpdk_tx_burst(struct port *port, uint64_t now_ns, struct packet *const *packets,
+                       uint32_t total) {
+    struct port_dpdk *dpdk = (struct port_dpdk *)port;
+    dpdk_eal_adopt_thread();
+    uint32_t taken = 0;
+    for (uint32_t at = 0; at < total;) {
+        uint32_t end = total - at < PACKET_BURST ? total : at + PACKET_BURST;
+        while (at < end) taken += send_packet(dpdk, now_ns, packets[at++]);
+        flush_devices(dpdk, now_ns);
+    }
+    return taken;
+}
+
+bool dpdk_is_congested(struct port *port, uint64_t now_ns) {
+    struct port_dpdk *dpdk = (struct port_dpdk *)port;
+    bool waits = false;
+    for (uint32_t i = 0; i < dpdk->device_count; i++) {
+        struct dpdk_device *device = &dpdk->devices[i];
+        flush_device(dpdk, device, now_ns);
+        waits |= device->backlog_count > 0 ||
+                 (device->socket >= 0 &&
+                  send_queue_is_long(&device->kernel_queue, device->socket, now_ns));
+    }
+    return waits;
 }
 
 // ---------------------------------------------------------------- links
@@ -121,7 +237,7 @@ static void step_links(struct port_dpdk *dpdk, uint64_t now_ns) { // probes and 
     struct net_link_tasks tasks[NET_LINKS_MAX];
     for (uint32_t i = 0; i < dpdk->device_count; i++)
         dpdk->links.links[i].wanted |= atomic_exchange(&dpdk->common->signals[i].announce, false);
-    net_links_step(&dpdk->links, &dpdk->neighbours, now_ns, links_lost(dpdk, false), tasks);
+    net_links_step(&dpdk->links, dpdk->neighbours, now_ns, links_lost(dpdk, false), tasks);
     for (uint32_t i = 0; i < dpdk->device_count; i++) {
         struct dpdk_device *device = &dpdk->devices[i];
         struct dpdk_signals *signals = &dpdk->common->signals[i];
@@ -134,13 +250,26 @@ static void step_links(struct port_dpdk *dpdk, uint64_t now_ns) { // probes and 
         if (tasks[i].announce) send_arp_request(dpdk, device, device->host.address);
         if (tasks[i].ask != 0) send_arp_request(dpdk, device, tasks[i].ask);
     }
-    flush_devices(dpdk);
+    flush_devices(dpdk, now_ns);
+}
+
+static void tend_neighbours(struct port_dpdk *dpdk, uint64_t now_ns) {
+    struct net_neighbours *larger = atomic_exchange(&dpdk->larger, NULL);
+    if (larger != NULL) {
+        net_neighbours_copy(larger, dpdk->neighbours);
+        free(dpdk->neighbours);
+        dpdk->neighbours = larger;
+    }
+    port_count(&dpdk->port, PORT_COUNT_NEIGHBOUR_EVICTIONS, dpdk->neighbours->evictions);
+    dpdk->neighbours->evictions = 0;
+    send_pending(dpdk, now_ns);
 }
 
 static void tend_links(struct port_dpdk *dpdk, uint64_t now_ns) { // periodic, on the polling thread
     dpdk->step_ns = now_ns + NET_LINKS_STEP_NS;
+    tend_neighbours(dpdk, now_ns);
     if (dpdk->group == 0) step_links(dpdk, now_ns);
-    dpdk->neighbours.bad_links = links_lost(dpdk, true);
+    dpdk->neighbours->bad_links = links_lost(dpdk, true);
 }
 
 // If two links lead to the same network, each gets the other's ARP packets. That is no conflict.
@@ -172,7 +301,8 @@ static void learn_neighbour(struct port_dpdk *dpdk, const struct dpdk_device *de
         source = NET_SOURCE_ROUTED;
     }
     enum net_move move =
-        net_neighbours_learn(&dpdk->neighbours, now_ns, address, parsed->source_mac, link, source);
+        net_neighbours_learn(dpdk->neighbours, now_ns, address, parsed->source_mac, link, source);
+    if (dpdk->pending.count > 0) dpdk->has_learned |= net_pending_awaits(&dpdk->pending, address);
     if (move != NET_STAYED) port_count(&dpdk->port, PORT_COUNT_NEIGHBOUR_MOVES, 1);
     // Clients and routers may still send to the MAC of the old link.
     if (move == NET_FOUND_ELSEWHERE) dpdk->common->signals[link].announce = true;
@@ -273,11 +403,12 @@ static uint32_t receive_from_groups(struct port_dpdk *dpdk, uint64_t now_ns,
 
 // ---------------------------------------------------------------- bursts in
 
-static uint32_t receive_burst(struct port_dpdk *dpdk, struct dpdk_device *device, uint64_t now_ns,
-                              struct packet *const *packets, uint32_t capacity) {
+static uint32_t receive_burst(struct port_dpdk *dpdk, struct dpdk_device *device, bool of_members,
+                              uint64_t now_ns, struct packet *const *packets, uint32_t capacity) {
     struct rte_mbuf **mbufs;
-    uint32_t received = dpdk_device_receive(device, &mbufs, capacity);
+    uint32_t received = dpdk_device_receive(device, of_members, &mbufs, capacity);
     if (received == 0) return 0;
+    if (of_members) port_count(&dpdk->port, PORT_COUNT_RX_MEMBER_QUEUE, received);
     capture_frames(dpdk, device, CAPTURE_RECEIVED, mbufs, received);
     uint32_t filled = 0;
     for (uint32_t i = 0; i < received; i++) {
@@ -292,7 +423,6 @@ static uint32_t receive_burst(struct port_dpdk *dpdk, struct dpdk_device *device
             pass_to_all(dpdk, device, mbufs[i]);
     }
     rte_pktmbuf_free_bulk(mbufs, received);
-    flush_device(dpdk, device);
     count_received(dpdk, packets, filled);
     return filled;
 }
@@ -303,73 +433,22 @@ uint32_t dpdk_rx_burst(struct port *port, uint64_t now_ns, struct packet *const 
     dpdk_eal_adopt_thread();
     if (now_ns >= dpdk->step_ns) tend_links(dpdk, now_ns);
     uint32_t capacity = max < PACKET_BURST ? max : PACKET_BURST;
-    uint32_t filled =
-        dpdk->share != NULL ? receive_from_groups(dpdk, now_ns, packets, capacity) : 0;
+    uint32_t filled = 0;
+    for (uint32_t i = 0; i < dpdk->device_count; i++)
+        if (dpdk->devices[i].has_member_queues)
+            filled += receive_burst(dpdk, &dpdk->devices[i], true, now_ns, packets + filled,
+                                    capacity - filled);
+    if (dpdk->share != NULL)
+        filled += receive_from_groups(dpdk, now_ns, packets + filled, capacity - filled);
     if (++dpdk->first >= dpdk->device_count) dpdk->first = 0;
     for (uint32_t i = 0, at = dpdk->first; i < dpdk->device_count && filled < capacity; i++) {
-        filled +=
-            receive_burst(dpdk, &dpdk->devices[at], now_ns, packets + filled, capacity - filled);
+        filled += receive_burst(dpdk, &dpdk->devices[at], false, now_ns, packets + filled,
+                                capacity - filled);
         if (++at == dpdk->device_count) at = 0;
     }
+    if (dpdk->has_learned) send_pending(dpdk, now_ns);
+    flush_devices(dpdk, now_ns);
     return filled;
-}
-
-// ---------------------------------------------------------------- sending
-
-static void stage_frame(struct dpdk_device *device, struct rte_mbuf *mbuf, const uint8_t *mac,
-                        const struct packet *packet) {
-    struct net_host from = device->host;
-    if (from.more_ports != 0) from.port += packet->port_offset;
-    uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
-    memcpy(frame + net_headers_bytes(&from), packet->data, packet->length);
-    enum net_checksums checksums = device->offload_flags ? NET_CHECKSUM_DEVICE : NET_CHECKSUM_FULL;
-    uint32_t length = net_build_udp(&from, mac, packet->endpoint, packet->length, checksums, frame);
-    mbuf->data_len = (uint16_t)length;
-    mbuf->pkt_len = length;
-    mbuf->ol_flags |= device->offload_flags;
-    mbuf->l2_len = net_ethernet_bytes(&from);
-    mbuf->l3_len = net_ip_bytes(&from);
-    uint32_t at = device->staged_count++;
-    device->staged[at] = mbuf;
-    device->staged_until[at + 1] = device->staged_until[at] + packet->length;
-}
-
-// Adds the packet to the burst of its device, or counts why it can't be sent now.
-static void stage_packet(struct port_dpdk *dpdk, uint64_t now_ns, const struct packet *packet) {
-    assert(packet->length <= WIRE_FRAME_MAX);
-    const struct net_host *host = &dpdk->devices[0].host;
-    uint64_t hop = net_next_hop(host, net_address_of(packet->endpoint));
-    // With IPv6, only a long probe of the path (path.h) exceeds the MTU.
-    bool fits = net_ip_bytes(host) + NET_UDP_BYTES + packet->length <= NET_MTU;
-    if (hop == 0 || (uint16_t)packet->endpoint == 0 || !fits) {
-        port_count(&dpdk->port, PORT_COUNT_TX_ERRORS, 1);
-        return;
-    }
-    if (packet->to_node != 0) net_links_note_peer(&dpdk->links, packet->to_node, hop);
-    struct net_route route = find_route(dpdk, now_ns, hop, packet->to_node != 0);
-    if (!route.ready) {
-        port_count(&dpdk->port, PORT_COUNT_TX_DROP_UNRESOLVED, 1);
-        return;
-    }
-    struct dpdk_device *device = &dpdk->devices[route.link];
-    struct rte_mbuf *mbuf = rte_pktmbuf_alloc(device->pool);
-    if (mbuf != NULL)
-        stage_frame(device, mbuf, route.mac, packet);
-    else
-        port_count(&dpdk->port, PORT_COUNT_TX_DROP_FULL, 1);
-}
-
-uint32_t dpdk_tx_burst(struct port *port, uint64_t now_ns, struct packet *const *packets,
-                       uint32_t total) {
-    struct port_dpdk *dpdk = (struct port_dpdk *)port;
-    dpdk_eal_adopt_thread();
-    uint32_t sent = 0;
-    for (uint32_t at = 0; at < total;) {
-        uint32_t end = total - at < PACKET_BURST ? total : at + PACKET_BURST;
-        while (at < end) stage_packet(dpdk, now_ns, packets[at++]);
-        sent += flush_devices(dpdk);
-    }
-    return sent;
 }
 
 // ---------------------------------------------------------------- for clients
@@ -385,15 +464,6 @@ bool port_dpdk_wait_for_links(struct port *port, uint32_t wait_ms) {
     }
 }
 
-bool port_dpdk_resolving(struct port *port, uint64_t now_ns, uint64_t endpoint) {
-    struct port_dpdk *dpdk = (struct port_dpdk *)port;
-    uint64_t hop = net_next_hop(&dpdk->devices[0].host, net_address_of(endpoint));
-    if (hop == 0) return false;
-    struct net_route route = find_route(dpdk, now_ns, hop, true);
-    if (route.ask) flush_devices(dpdk);
-    return !route.ready;
-}
-
 bool port_dpdk_take(struct port *port, uint64_t now_ns, struct rte_mbuf *mbuf,
                     struct packet *packet) {
     struct port_dpdk *dpdk = (struct port_dpdk *)port;
@@ -402,8 +472,9 @@ bool port_dpdk_take(struct port *port, uint64_t now_ns, struct rte_mbuf *mbuf,
     enum net_verdict verdict = read_frame(dpdk, device, now_ns, mbuf, &parsed, packet);
     if (verdict == NET_ARP_REQUEST) {
         reply_to(dpdk, device, verdict, &parsed);
-        flush_device(dpdk, device);
+        flush_device(dpdk, device, now_ns);
     }
+    if (dpdk->has_learned) send_pending(dpdk, now_ns);
     if (verdict != NET_DATAGRAM) return false;
     rte_pktmbuf_free(mbuf);
     count_received(dpdk, &packet, 1);

@@ -28,6 +28,7 @@
 #include "gso.h"
 #include "names.h"
 #include "port/port.h"
+#include "send_queue.h"
 #include "sender.h"
 #include "udp_sources.h"
 
@@ -59,6 +60,7 @@ struct port_udp {
     struct port port; // first: ops get this
     int fd;
     struct sender sender;
+    struct send_queue queue;     // of sender.fd
     int family;                  // AF_INET6 with address :: also serves IPv4
     bool takes_gso;              // the kernel can send GSO batches
     uint32_t overruns;           // the last total that SO_RXQ_OVFL has reported
@@ -268,6 +270,7 @@ static uint32_t count_sent(struct port_udp *udp, const struct gso_batch *batches
     }
     port_count(&udp->port, PORT_COUNT_TX_PACKETS, packets);
     port_count(&udp->port, PORT_COUNT_TX_BYTES, bytes);
+    send_queue_note_sent(&udp->queue, packets, bytes);
     return packets;
 }
 
@@ -276,8 +279,10 @@ static int send_from(struct port_udp *udp, uint32_t first) {
     const int flags = MSG_DONTWAIT | MSG_NOSIGNAL;
     int done = sendmmsg(udp->sender.fd, udp->tx + first, udp->batch_count - first, flags);
     if (done > 0 || errno != EAGAIN) return done;
-    if (sender_replace(&udp->sender, udp->now_ns))
+    if (sender_replace(&udp->sender, udp->now_ns)) {
         port_count(&udp->port, PORT_COUNT_TX_SOCKETS_REPLACED, 1);
+        send_queue_note_new_socket(&udp->queue);
+    }
     return sendmmsg(udp->sender.fd, udp->tx + first, udp->batch_count - first, flags);
 }
 
@@ -328,6 +333,11 @@ static uint32_t udp_tx_burst(struct port *port, uint64_t now_ns, struct packet *
     return sent;
 }
 
+static bool udp_is_congested(struct port *port, uint64_t now_ns) {
+    struct port_udp *udp = (struct port_udp *)port;
+    return send_queue_is_long(&udp->queue, udp->sender.fd, now_ns);
+}
+
 static int udp_wait_fd(struct port *port) {
     return ((struct port_udp *)port)->fd;
 }
@@ -345,6 +355,7 @@ static const struct port_ops udp_ops = {
     .tx_burst = udp_tx_burst,
     .wait_fd = udp_wait_fd,
     .close = udp_close,
+    .is_congested = udp_is_congested,
 };
 
 // ---------------------------------------------------------------- opening

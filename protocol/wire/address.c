@@ -10,7 +10,7 @@
 #include "conclave_random.h"
 
 #define HASH_MASK      ((1ull << (ENDPOINT_RELAY_SHIFT - 16)) - 1)
-#define WAYS           4u
+#define WAYS           8u // with four, 10,000 hosts would overflow some buckets
 #define NODE_BUCKETS   256u
 #define SENDER_BUCKETS 16384u
 

@@ -10,7 +10,7 @@
 #include "net_neighbours.h"
 
 static volatile uint8_t sink;
-static struct net_neighbours neighbours;
+static struct net_neighbours *neighbours;
 static uint64_t now_ns;
 
 static struct net_host host = {
@@ -48,14 +48,16 @@ static void use(enum net_verdict verdict, const struct net_parsed *parsed, const
     require((address == host.address) == (verdict == NET_CONFLICT));
     require(address != 0 || verdict == NET_ARP_REQUEST);
     if (address == 0 || !net_on_link(&host, address)) return;
-    net_neighbours_learn(&neighbours, now_ns, address, parsed->source_mac, 0, NET_SOURCE_FRAME);
-    struct net_route route = net_neighbours_find(&neighbours, now_ns, address, false);
+    net_neighbours_learn(neighbours, now_ns, address, parsed->source_mac, 0, NET_SOURCE_FRAME);
+    struct net_route route = net_neighbours_find(neighbours, now_ns, address, false);
     require(route.ready && (route.mac[0] & 1) == 0);
     now_ns += 1000000;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size > 4096) return 0;
+    if (neighbours == NULL) // small, so that hosts are evicted
+        neighbours = net_neighbours_create(calloc(1, net_neighbours_bytes(8)), 8, 1);
     sink = (uint8_t)net_udp_port(data, (uint32_t)size);
     for (uint32_t trust = 0; trust < 64; trust++) {
         struct net_parsed parsed;

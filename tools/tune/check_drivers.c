@@ -19,7 +19,8 @@ static const char *package_of(const char *name, unsigned abi) {
 static const char *missing_packages(const struct net_facts *net, const char *vendor) {
     const char *packages = NULL;
     for (const struct driver *driver = card_drivers; driver->name; driver++)
-        if (card_driver_serves(driver, vendor) && !text_among(driver->name, net->installed))
+        if (card_driver_serves(driver, vendor) && !text_among(driver->name, net->installed) &&
+            strcmp(card_driver_library(driver->name, net->abi), driver->name) == 0)
             packages = text_join(packages, " ", package_of(driver->name, net->abi));
     return packages;
 }

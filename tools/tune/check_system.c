@@ -3,7 +3,7 @@
 
 #include "report.h"
 
-// A little more than the pools of dataplane/port/dpdk_device.c need.
+// A little more than the pools of dataplane/port/dpdk_device.c need, with a queue for members.
 #define BUFFER_BYTES    2560u
 #define BUFFERS_GROUP   1024u
 #define BUFFERS_DRIVER  4096u
@@ -16,7 +16,7 @@
 // ---------------------------------------------------------------- memory
 
 static uint64_t dpdk_bytes(const struct config *config, const struct net_facts *net) {
-    uint64_t each = config->port.rx_descriptors + config->port.tx_descriptors + BUFFERS_GROUP;
+    uint64_t each = 2 * config->port.rx_descriptors + config->port.tx_descriptors + BUFFERS_GROUP;
     uint64_t buffers = (each * config->groups + BUFFERS_DRIVER) * max_u64(net->count, 1);
     return max_u64(buffers * BUFFER_BYTES, net->eal.memory_bytes);
 }

@@ -12,6 +12,9 @@ static_assert(PEERS_MAX <= ENDPOINT_RELAY >> ENDPOINT_RELAY_SHIFT,
 // the oldest is closed early, and frames carry fewer messages.
 #define OUTBOX_FRAMES 16u
 
+// The last packets are only for other nodes, so that no number of replies can keep a heartbeat back.
+#define OUTBOX_RESERVE 64u
+
 struct open_frame {
     struct wire_writer writer;
     struct packet *packet; // NULL: this slot is free
@@ -44,6 +47,12 @@ struct comms {
     struct peers peers;
     struct node_misplaced misplaced;
 };
+
+// NULL: none is left for this kind of receiver.
+static inline struct packet *outbox_take(struct outbox *outbox, bool for_member) {
+    bool may = for_member || outbox->packets.free_count > OUTBOX_RESERVE;
+    return may ? packet_take(&outbox->packets) : NULL;
+}
 
 static inline struct peer *peers_find(const struct peers *peers, uint16_t id) {
     for (uint32_t i = 0; i < peers->count; i++)

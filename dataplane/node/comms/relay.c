@@ -14,7 +14,7 @@ static void address_to(struct packet *packet, struct route route, uint64_t count
 
 static void pass_on(struct comms *comms, const struct packet *from, struct route route,
                     uint64_t counter) {
-    struct packet *packet = packet_take(&comms->outbox.packets);
+    struct packet *packet = outbox_take(&comms->outbox, false);
     if (packet == NULL) {
         core_count(comms->core, CONSENSUS_COUNT_DROP_TX_FULL, 1);
         return;

@@ -22,7 +22,7 @@ static void close_frame(struct comms *comms, struct open_frame *frame) {
 __attribute__((always_inline)) static inline struct open_frame *open_frame(struct comms *comms,
                                                                            struct route route) {
     struct outbox *outbox = &comms->outbox;
-    struct packet *packet = packet_take(&outbox->packets);
+    struct packet *packet = outbox_take(outbox, route.node != 0);
     if (packet == NULL) return NULL;
     struct open_frame *frame = NULL;
     for (uint32_t i = 0; i < OUTBOX_FRAMES && frame == NULL; i++)

@@ -7,6 +7,10 @@
 // requests of clients get the reply BUSY, also if a follower has passed them on. Sealed renewals
 // and releases rank between these two classes.
 //
+// Members also come first when the node sends. While the port is congested, frames for clients wait
+// here. Events and the answers to watches keep their packets, so consensus soon holds back further
+// ones, and none is lost. Other replies wait as copies, so that no flood of requests can do that.
+//
 // This stage may run on a thread of its own. It sees only the port, its rings and the node's options.
 #ifndef CONCLAVE_NODE_EDGE_H
 #define CONCLAVE_NODE_EDGE_H
@@ -25,6 +29,12 @@
 // When only this many packets are free, they are reserved for frames of other nodes. Clients get
 // BUSY.
 #define STAGE_RX_RESERVE 128u
+
+// Replies that can wait for the port, and all frames that can.
+#define STAGE_HELD_COPIES  512u
+#define STAGE_HELD_PACKETS (STAGE_HELD_COPIES + 1024u)
+// How soon a thread that sleeps must look again. The queue of a link of 1 Gbit/s lasts longer.
+#define STAGE_HELD_RETRY_NS (250 * US_NS)
 
 enum stage_port_counter {
     FRAME_COUNTER_ROWS(COUNTER_SYMBOL)
@@ -48,6 +58,12 @@ struct stage_port {
     struct packet_pool pool; // for receiving
     struct packet *busy;     // for the replies of this stage
     struct stage_narrow *narrow;
+    struct { // a ring of the frames that wait for the port
+        uint32_t first, count;
+        uint64_t retry_ns;
+        struct packet_pool copies;
+        struct packet *packets[STAGE_HELD_PACKETS];
+    } held;
     struct rte_ring *to_consensus;
     struct rte_ring *from_consensus_empty;
     struct rte_ring *from_consensus;

@@ -63,15 +63,99 @@ static void send_packets(struct stage_port *stage, uint64_t now_ns, struct packe
         transmit(stage, now_ns, packets, count);
 }
 
+// A frame that is relayed between nodes belongs to a client.
+static bool is_for_member(const struct packet *packet) {
+    return packet->to_node != 0 &&
+           !(((const struct wire_frame *)packet->data)->flags & WIRE_FRAME_RELAY);
+}
+
+static bool is_congested(const struct stage_port *stage, uint64_t now_ns) {
+    return stage->port->ops->is_congested != NULL &&
+           stage->port->ops->is_congested(stage->port, now_ns);
+}
+
+// Whether consensus sends such frames only while it has many packets.
+static bool is_pushed(const struct packet *packet) {
+    const struct wire_reply *first = (const void *)(packet->data + sizeof(struct wire_frame));
+    return first->head.type == WIRE_EVENT ||
+           (first->head.type == WIRE_REPLY && first->status == WIRE_OK &&
+            (first->op == WIRE_OP_WATCH || first->op == WIRE_OP_FEED));
+}
+
+static void hold_frame(struct stage_port *stage, struct packet *packet) {
+    struct packet *held = is_pushed(packet) ? packet : packet_take(&stage->held.copies);
+    if (held != packet) {
+        if (held != NULL) memcpy(held, packet, offsetof(struct packet, data) + packet->length);
+        ring_put(stage->to_consensus_empty, &(void *){packet}, 1);
+    }
+    count_frames(stage, held != NULL ? STAGE_PORT_COUNT_TX_HELD : STAGE_PORT_COUNT_TX_SHED_CLIENT,
+                 1);
+    if (held == NULL) return;
+    assert(stage->held.count < STAGE_HELD_PACKETS);
+    stage->held.packets[(stage->held.first + stage->held.count++) % STAGE_HELD_PACKETS] = held;
+}
+
+// Holds the frames for clients. Returns the number of the others, which are now at the front.
+static uint32_t hold_for_clients(struct stage_port *stage, void **packets, uint32_t count) {
+    uint32_t others = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (is_for_member(packets[i]))
+            packets[others++] = packets[i];
+        else
+            hold_frame(stage, packets[i]);
+    }
+    return others;
+}
+
+static void return_held(struct stage_port *stage, struct packet *packet) {
+    struct packet_pool *copies = &stage->held.copies;
+    if ((uintptr_t)packet - (uintptr_t)copies->packets < copies->total * sizeof *packet)
+        packet_give(copies, packet);
+    else
+        ring_put(stage->to_consensus_empty, &(void *){packet}, 1);
+}
+
+static uint32_t send_held(struct stage_port *stage, uint64_t now_ns) {
+    uint32_t sent = 0;
+    while (stage->held.count > 0 && !is_congested(stage, now_ns)) {
+        struct packet **packets = stage->held.packets + stage->held.first;
+        uint32_t count = min_u32(min_u32(stage->held.count, PACKET_BURST),
+                                 STAGE_HELD_PACKETS - stage->held.first);
+        send_packets(stage, now_ns, packets, count);
+        for (uint32_t i = 0; i < count; i++) return_held(stage, packets[i]);
+        stage->held.first = (stage->held.first + count) % STAGE_HELD_PACKETS;
+        stage->held.count -= count;
+        sent += count;
+    }
+    if (stage->held.count > 0) stage->held.retry_ns = now_ns + STAGE_HELD_RETRY_NS;
+    return sent;
+}
+
+// Consensus on another thread can refill the ring for ever, and the stage must also receive.
+#define TAKEN_AT_ONCE_MAX 1024u
+
 uint32_t stage_port_send(struct stage_port *stage, uint64_t now_ns) {
     void *packets[PACKET_BURST];
-    uint32_t sent = 0;
-    for (uint32_t n; (n = ring_take(stage->from_consensus, packets, PACKET_BURST)) > 0; sent += n) {
-        note_time(stage, packets, n);
-        send_packets(stage, now_ns, (struct packet *const *)packets, n);
-        ring_put(stage->to_consensus_empty, packets, n);
+    uint32_t taken = 0;
+    for (uint32_t count; taken < TAKEN_AT_ONCE_MAX &&
+                         (count = ring_take(stage->from_consensus, packets, PACKET_BURST)) > 0;) {
+        taken += count;
+        note_time(stage, packets, count);
+        if (stage->held.copies.free_count < count) (void)send_held(stage, now_ns);
+        if (stage->held.count > 0 || is_congested(stage, now_ns))
+            count = hold_for_clients(stage, packets, count);
+        if (count == 0) continue;
+        send_packets(stage, now_ns, (struct packet *const *)packets, count);
+        ring_put(stage->to_consensus_empty, packets, count);
     }
-    return sent;
+    return taken + send_held(stage, now_ns);
+}
+
+// This stage's own answers to clients don't wait for a congested port. A client asks again anyway.
+static bool may_answer(struct stage_port *stage, uint64_t now_ns) {
+    if (stage->held.count == 0 && !is_congested(stage, now_ns)) return true;
+    count_frames(stage, STAGE_PORT_COUNT_TX_SHED_CLIENT, 1);
+    return false;
 }
 
 // Whether a request goes on although others of its frame may get BUSY. A follower has checked the rate
@@ -131,7 +215,7 @@ static uint32_t write_refusals(struct stage_port *stage, uint64_t now_ns, struct
 static uint32_t refuse_requests(struct stage_port *stage, uint64_t now_ns, struct packet *packet,
                                 enum wire_status_code status, struct account *account) {
     uint32_t requests = write_refusals(stage, now_ns, packet, status, account);
-    if (requests > 0) send_packets(stage, now_ns, &stage->busy, 1);
+    if (requests > 0 && may_answer(stage, now_ns)) send_packets(stage, now_ns, &stage->busy, 1);
     return requests;
 }
 
@@ -165,6 +249,7 @@ static bool check_frame(struct stage_port *stage, uint64_t now_ns, struct packet
 
 static void answer_probe(struct stage_port *stage, uint64_t now_ns, struct packet *packet) {
     struct wire_frame *frame = (struct wire_frame *)packet->data;
+    if (frame->source == 0 && !may_answer(stage, now_ns)) return;
     packet->to_node = frame->source;
     packet->endpoint &= ~ENDPOINT_NARROW;
     frame->target = frame->source;
@@ -201,7 +286,8 @@ static bool pass_gate(struct stage_port *stage, uint64_t now_ns, struct packet *
         return false;
     if (verdict == GATE_OPENED || gate_admits_plain(stage->gate, now_ns, packet)) return true;
     if (((const struct wire_frame *)packet->data)->source == 0 &&
-        write_refusals(stage, now_ns, packet, WIRE_UNAUTHENTICATED, NULL) > 0)
+        write_refusals(stage, now_ns, packet, WIRE_UNAUTHENTICATED, NULL) > 0 &&
+        may_answer(stage, now_ns))
         stage->port->ops->tx_burst(stage->port, now_ns, &stage->busy, 1);
     return false;
 }

@@ -39,7 +39,8 @@ static void take_back(struct node_allocator *allocator, void *block) {
 
 // Opens a node that can allocate this number of blocks, and closes it. False: it did not open.
 static bool opens(uint32_t blocks, uint64_t heartbeat_ns, char error[256]) {
-    static struct port port;
+    static const struct port_ops ops;
+    static struct port port = {&ops};
     struct disk *disk = disk_memory_create();
     memory.allocator = (struct node_allocator){allocate, take_back};
     memory.remaining = blocks;

@@ -29,6 +29,8 @@ static struct {
     struct packet busy;
     uint32_t sent;
     uint64_t sender; // 0: CLIENT
+    bool congested;
+    uint32_t next; // number of the next frame for a client that the port expects, if it is not 0
 } f;
 
 static uint32_t receive(struct port *port, uint64_t now_ns, struct packet *const *packets,
@@ -46,10 +48,17 @@ static uint32_t send(struct port *port, uint64_t now_ns, struct packet *const *p
     (void)port, (void)now_ns;
     f.out = *packets[count - 1];
     f.sent += count;
+    for (uint32_t i = 0; i < count && f.next != 0; i++)
+        assert_int_equal(packets[i]->length, f.next++);
     return count;
 }
 
-static const struct port_ops ops = {.rx_burst = receive, .tx_burst = send};
+static bool is_congested(struct port *port, uint64_t now_ns) {
+    return f.congested;
+}
+
+static const struct port_ops ops = {
+    .rx_burst = receive, .tx_burst = send, .is_congested = is_congested};
 
 static int begin(void **state) {
     (void)state;
@@ -64,6 +73,7 @@ static int begin(void **state) {
     f.stage.from_consensus_empty = ring_create("b", STAGE_RX_PACKETS);
     f.stage.from_consensus = ring_create("c", STAGE_RX_PACKETS);
     f.stage.to_consensus_empty = ring_create("d", STAGE_RX_PACKETS);
+    if (!packet_pool_create(&f.stage.held.copies, STAGE_HELD_COPIES)) return -1;
     return packet_pool_create(&f.stage.pool, STAGE_RX_PACKETS) ? 0 : -1;
 }
 
@@ -74,6 +84,7 @@ static int end(void **state) {
     ring_destroy(f.stage.from_consensus);
     ring_destroy(f.stage.to_consensus_empty);
     packet_pool_destroy(&f.stage.pool);
+    packet_pool_destroy(&f.stage.held.copies);
     return 0;
 }
 
@@ -176,6 +187,43 @@ static void an_open_cluster_spares_renewals_too(void **state) {
     assert_int_equal(rte_ring_count(f.stage.to_consensus), 1);
 }
 
+static void hand_over(uint16_t to_node, uint8_t flags, uint16_t type, uint32_t number) {
+    void *out = packet_take(&f.stage.pool);
+    struct packet *packet = out;
+    *packet = (struct packet){CLIENT, (uint16_t)number, .to_node = to_node};
+    ((struct wire_frame *)packet->data)->flags = flags;
+    ((struct wire_head *)(packet->data + sizeof(struct wire_frame)))->type = type;
+    ring_put(f.stage.from_consensus, &out, 1);
+}
+
+static void members_pass_the_clients_that_wait_for_a_congested_port(void **state) {
+    f.congested = true;
+    for (uint32_t i = 1; i <= STAGE_HELD_COPIES + 5; i++)
+        hand_over(i % 2 ? 0 : 2, i % 2 ? 0 : WIRE_FRAME_RELAY, WIRE_REPLY, i);
+    hand_over(0, 0, WIRE_EVENT, STAGE_HELD_COPIES + 1);
+    hand_over(2, 0, WIRE_VOTE, 0);
+    stage_port_send(&f.stage, 1);
+    assert_true(f.sent == 1 && f.out.to_node == 2 && f.out.length == 0);
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_TX_SHED_CLIENT], 5);
+    // Consensus has all packets back, except that of the event.
+    assert_int_equal(rte_ring_count(f.stage.to_consensus_empty), STAGE_HELD_COPIES + 6);
+    assert_int_equal(stage_port_send(&f.stage, 2), 0);
+    f.congested = false;
+    f.next = 1;
+    stage_port_send(&f.stage, 3);
+    assert_int_equal(f.sent, STAGE_HELD_COPIES + 2);
+    assert_int_equal(rte_ring_count(f.stage.to_consensus_empty), STAGE_HELD_COPIES + 7);
+    assert_int_equal(f.stage.held.copies.free_count, STAGE_HELD_COPIES);
+}
+
+static void refusals_do_not_fill_a_congested_port(void **state) {
+    f.congested = true;
+    leave_packets(STAGE_RX_RESERVE);
+    arrive(0, f.stage.group);
+    assert_int_equal(f.sent, 0);
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_TX_SHED_CLIENT], 1);
+}
+
 // How many such requests pass at one moment.
 static uint32_t passing(struct account *account, struct wire_request request) {
     static struct gate gate;
@@ -267,6 +315,9 @@ SUITE(stage_port) {
         cmocka_unit_test_setup_teardown(relayed_requests_are_shed_like_those_of_clients, begin,
                                         end),
         cmocka_unit_test_setup_teardown(an_open_cluster_spares_renewals_too, begin, end),
+        cmocka_unit_test_setup_teardown(members_pass_the_clients_that_wait_for_a_congested_port,
+                                        begin, end),
+        cmocka_unit_test_setup_teardown(refusals_do_not_fill_a_congested_port, begin, end),
         cmocka_unit_test(nothing_takes_the_place_of_a_renewal_or_its_session),
         cmocka_unit_test_setup_teardown(halves_cannot_name_another_sender, begin, end),
         cmocka_unit_test_setup_teardown(only_a_valid_frame_protects_its_address, begin, end),

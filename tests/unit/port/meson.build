@@ -18,7 +18,7 @@ foreach name, flags : {'vma': [], 'xlio': [], 'renamed_vma': ['-DAPI_FD=-1'], 'r
 endforeach
 
 names = ['net_frame', 'net_neighbours', 'port_dpdk', 'port_links', 'port_groups', 'net_links', 'net_managed',
-  'port_watch']
+  'port_watch', 'send_queue']
 sources = ['ring_devices.c']
 foreach name : names
   sources += 'test_' + name + '.c'
@@ -39,6 +39,13 @@ program = executable('test_port_driver', 'test_port_driver.c', 'ring_devices.c',
 foreach ending : ['hangs', 'fails', 'closes']
   test('port_driver_' + ending, program, args: ending, suite: 'unit', timeout: 120)
 endforeach
+wraps = []
+foreach name : ['eth_dev_info_get', 'eth_dev_close', 'flow_create', 'flow_destroy', 'dev_remove', 'dev_probe']
+  wraps += '-Wl,--wrap=rte_' + name
+endforeach
+test('port_members', executable('test_port_members', 'test_port_members.c', 'ring_devices.c', link_args: wraps,
+    dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
+  suite: 'unit', timeout: 120)
 test('port_twins', executable('test_port_twins', 'test_port_twins.c', 'ring_devices.c',
     link_args: '-Wl,--wrap=rte_eth_dev_info_get',
     dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),

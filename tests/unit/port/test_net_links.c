@@ -6,25 +6,28 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "net_links.h"
 #include "suite.h"
 
-#define PEER 0x0a000002u
-#define BEAT (30 * MS_NS)
+#define HOSTS 10000u
+#define PEER  0x0a000002u
+#define BEAT  (30 * MS_NS)
 
 static const uint8_t macs[2][NET_MAC_BYTES] = {{2, 0, 0, 0, 0, 0xa}, {2, 0, 0, 0, 0, 0xb}};
-static struct net_neighbours table;
+static struct net_neighbours *table;
 static struct net_budget budget;
 static struct net_links links;
 static uint64_t now_ns;
 static uint32_t probes[2], announcements[2], checks[2];
 
 static int reset(void **state) {
-    memset(&table, 0, sizeof table);
-    table.budget = &budget;
-    table.silence_ns = BEAT;
+    free(table);
+    table = net_neighbours_create(calloc(1, net_neighbours_bytes(HOSTS)), HOSTS, 1);
+    table->budget = &budget;
+    table->silence_ns = BEAT;
     budget.full_ns = now_ns = 0;
     links = (struct net_links){.count = 2, .probes = true};
     for (uint32_t i = 0; i < 2; i++) probes[i] = announcements[i] = checks[i] = 0;
@@ -32,11 +35,11 @@ static int reset(void **state) {
 }
 
 static enum net_move hear(uint64_t at_ns, uint8_t link, enum net_source source) {
-    return net_neighbours_learn(&table, at_ns, PEER, macs[link], link, source);
+    return net_neighbours_learn(table, at_ns, PEER, macs[link], link, source);
 }
 
 static struct net_route send_at(uint64_t at_ns) {
-    return net_neighbours_find(&table, at_ns, PEER, true);
+    return net_neighbours_find(table, at_ns, PEER, true);
 }
 
 static void a_silent_neighbour_is_asked_for_after_one_heartbeat(void **state) {
@@ -53,7 +56,7 @@ static void a_silent_neighbour_is_asked_for_after_one_heartbeat(void **state) {
 
 static void a_neighbour_on_a_lost_link_is_asked_for_at_once(void **state) {
     hear(0, 0, NET_SOURCE_FRAME);
-    table.bad_links = 1;
+    table->bad_links = 1;
     assert_true(send_at(1).ask);
 }
 
@@ -61,7 +64,7 @@ static void datagrams_from_other_subnets_show_that_the_gateway_works(void **stat
     hear(0, 0, NET_SOURCE_REQUEST);
     for (; now_ns < SECOND_NS; now_ns += BEAT) {
         assert_false(send_at(now_ns).ask);
-        net_neighbours_learn(&table, now_ns, PEER, macs[1], 0, NET_SOURCE_ROUTED);
+        net_neighbours_learn(table, now_ns, PEER, macs[1], 0, NET_SOURCE_ROUTED);
     }
     assert_memory_equal(send_at(now_ns).mac, macs[0], NET_MAC_BYTES);
 }
@@ -71,7 +74,7 @@ static void dead_neighbours_leave_room_for_a_failover(void **state) {
     for (; now_ns < 60 * SECOND_NS; now_ns += BEAT) {
         hear(now_ns, 0, NET_SOURCE_FRAME);
         for (uint32_t i = 1; i <= 16; i++)
-            asked += net_neighbours_find(&table, now_ns, PEER + i, true).ask;
+            asked += net_neighbours_find(table, now_ns, PEER + i, true).ask;
     }
     assert_in_range(asked, 60, NET_BUDGET_BURST + 3 * 60);
     send_at(now_ns);
@@ -95,7 +98,7 @@ static void run(uint32_t seconds, uint32_t down, uint32_t reaches) {
     for (uint64_t end_ns = now_ns + seconds * SECOND_NS; now_ns < end_ns;
          now_ns += NET_LINKS_STEP_NS) {
         if (reaches != 0) hear(now_ns, reaches & 1 ? 0 : 1, NET_SOURCE_FRAME);
-        net_links_step(&links, &table, now_ns, down, tasks);
+        net_links_step(&links, table, now_ns, down, tasks);
         for (uint32_t i = 0; i < 2; i++) {
             probes[i] += tasks[i].probe;
             announcements[i] += tasks[i].announce;

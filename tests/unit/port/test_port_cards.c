@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base.h"
+#include "dpdk_device.h"
 #include "fake_driver.h"
 #include "names.h"
 #include "net_frame.h"
@@ -265,7 +266,8 @@ static void assert_overflows_count(const struct fake_model *model, uint32_t grou
     uint64_t counted = port->counters[PORT_COUNT_CARD_RX_MISSED];
     if (counted != (model->drops == FAKE_NOWHERE ? 0 : fake.queue_count))
         fail_msg("%s: %" PRIu64 " of %u drops count", model->driver, counted, fake.queue_count);
-    assert_int_equal(fake.queue_count, model->drops == FAKE_UNREAD ? 1 : groups);
+    bool steers = groups == 1 && dpdk_steers_members(model->driver); // the device has two queues
+    assert_int_equal(fake.queue_count, model->drops == FAKE_UNREAD ? 1 : groups + steers);
     close_port(NULL);
 }
 

@@ -3,7 +3,8 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "net_frame.h"
+#include "dpdk_device.h"
+#include "net_pending.h"
 #include "ring_devices.h"
 #include "suite.h"
 
@@ -36,7 +37,7 @@ static int open_port(void **state) {
     struct port_dpdk_options options = {.endpoint = wire_endpoint_encode(US, 7000),
                                         .eal = RING_DEVICES_EAL,
                                         .device = RING_DEVICES_NAME "0",
-                                        .prefix_length = 24,
+                                        .prefix_length = 16,
                                         .gateway = 0x0a4d00feu};
     port = port_dpdk_open(&options, error);
     if (port == NULL) print_error("%s\n", error);
@@ -107,8 +108,8 @@ static void unresolved_asks_once_then_sends(void **state) {
         packets[i]->endpoint = wire_endpoint_encode(THEM, 9000);
         packets[i]->length = 100;
     }
-    assert_int_equal(port->ops->tx_burst(port, 1, packets, 3), 0);
-    assert_int_equal(counted(PORT_COUNT_TX_DROP_UNRESOLVED), 3);
+    assert_int_equal(port->ops->tx_burst(port, 1, packets, 3), 3);
+    assert_int_equal(counted(PORT_COUNT_TX_AWAITED_ARP), 3);
     assert_int_equal(counted(PORT_COUNT_ARP_SENT), 1);
     assert_int_equal(ring_receive(0, frame), 60);
     struct net_parsed parsed;
@@ -116,7 +117,6 @@ static void unresolved_asks_once_then_sends(void **state) {
     uint8_t reply[NET_FRAME_MIN];
     ring_send(0, reply, net_build_arp_reply(&them, &parsed, reply));
     assert_int_equal(poll_port(2), 0);
-    assert_int_equal(port->ops->tx_burst(port, 3, packets, 3), 3);
     for (uint32_t i = 0; i < 3; i++) {
         assert_int_equal(ring_receive(0, frame), 142);
         assert_memory_equal(frame, their_mac, 6);
@@ -125,6 +125,7 @@ static void unresolved_asks_once_then_sends(void **state) {
     }
     assert_int_equal(counted(PORT_COUNT_TX_PACKETS), 3);
     assert_int_equal(counted(PORT_COUNT_TX_BYTES), 300);
+    assert_int_equal(counted(PORT_COUNT_TX_DROP_UNRESOLVED), 0);
 }
 
 static void our_mac(uint8_t mac[6]) {
@@ -171,19 +172,37 @@ static void delivers_good_ones_out_of_a_mixed_burst(void **state) {
     assert_int_equal(counted(PORT_COUNT_RX_BYTES), 33);
 }
 
-static void a_full_device_drops_and_counts(void **state) {
-    (void)state;
-    for (uint32_t i = 0; i < PACKET_BURST; i++) {
-        packets[i]->endpoint = wire_endpoint_encode(THEM, 9000);
-        packets[i]->length = WIRE_FRAME_MAX;
-    }
-    uint32_t sent = 0;
+static uint32_t send_burst(uint64_t now_ns, uint16_t to_node, uint16_t length, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        *packets[i] = (struct packet){wire_endpoint_encode(THEM, 9000), length, .to_node = to_node};
+    return port->ops->tx_burst(port, now_ns, packets, count);
+}
+
+static void frames_wait_for_a_full_device_and_members_go_first(void **state) {
+    uint8_t frame[2048];
     for (uint32_t i = 0; i < 4; i++) {
-        sent += port->ops->tx_burst(port, 5, packets, PACKET_BURST);
+        assert_int_equal(port->ops->is_congested(port, 5), i >= 2);
+        assert_int_equal(send_burst(5, 0, 100, PACKET_BURST), PACKET_BURST);
     }
-    assert_int_equal(sent, WIRE - 1);
-    assert_int_equal(counted(PORT_COUNT_TX_DROP_FULL), 4 * PACKET_BURST - sent);
-    assert_int_equal(counted(PORT_COUNT_TX_BYTES), sent * WIRE_FRAME_MAX);
+    assert_int_equal(send_burst(5, 2, 200, 1) + send_burst(5, 2, 300, 1), 2);
+    for (uint32_t i = 0; i < 4 * PACKET_BURST + 2; i++) {
+        assert_int_equal(ring_receive(0, frame), i == WIRE - 1 ? 242 : i == WIRE ? 342 : 142);
+        poll_port(5);
+    }
+    assert_false(port->ops->is_congested(port, 5));
+    assert_int_equal(counted(PORT_COUNT_TX_DROP_FULL), 0);
+}
+
+static void a_stuck_device_drops_and_counts(void **state) {
+    uint32_t taken = 0;
+    for (uint32_t i = 0; i < 6; i++) taken += send_burst(5, 0, WIRE_FRAME_MAX, PACKET_BURST);
+    assert_int_equal(taken, WIRE - 1 + DPDK_ORDINARY_MAX);
+    assert_int_equal(send_burst(5, 2, 100, 1), 1);
+    assert_true(port->ops->is_congested(port, DPDK_STUCK_NS));
+    assert_false(port->ops->is_congested(port, 5 + DPDK_STUCK_NS));
+    send_burst(6 + DPDK_STUCK_NS, 0, 100, 1);
+    assert_false(port->ops->is_congested(port, 6 + DPDK_STUCK_NS));
+    assert_int_equal(counted(PORT_COUNT_TX_DROP_FULL), 6 * PACKET_BURST + 2 - (WIRE - 1));
 }
 
 static void off_subnet_goes_to_the_gateway(void **state) {
@@ -191,7 +210,7 @@ static void off_subnet_goes_to_the_gateway(void **state) {
     uint8_t frame[2048];
     packets[0]->endpoint = wire_endpoint_encode(0x08080808u, 53);
     packets[0]->length = 8;
-    assert_int_equal(port->ops->tx_burst(port, 6, packets, 1), 0);
+    assert_int_equal(port->ops->tx_burst(port, 6, packets, 1), 1);
     assert_int_equal(ring_receive(0, frame), 60);
     assert_memory_equal(frame + 38, "\x0a\x4d\x00\xfe", 4);
     packets[0]->endpoint = wire_endpoint_encode(US, 7000); // ourselves
@@ -209,6 +228,37 @@ static void a_burst_of_arp_is_answered_in_full(void **state) {
     uint32_t answers = 0;
     while (ring_receive(0, frame) != 0) answers++;
     assert_int_equal(answers, PACKET_BURST);
+}
+
+static void a_datagram_for_a_host_that_is_off_ends(void **state) {
+    poll_port(100 * SECOND_NS);
+    ring_devices_clear(port);
+    *packets[0] = (struct packet){.endpoint = wire_endpoint_encode(THEM + 1, 9000)};
+    port->ops->tx_burst(port, 100 * SECOND_NS, packets, 1);
+    for (uint64_t ns = 0; ns < NET_PENDING_NS; ns += 50 * MS_NS) poll_port(100 * SECOND_NS + ns);
+    assert_int_equal(counted(PORT_COUNT_ARP_SENT), 4);
+    assert_int_equal(counted(PORT_COUNT_TX_DROP_UNRESOLVED), 0);
+    poll_port(100 * SECOND_NS + NET_PENDING_NS);
+    assert_int_equal(counted(PORT_COUNT_TX_DROP_UNRESOLVED), 1);
+}
+
+static void hear_hosts(uint32_t count, uint64_t now_ns) {
+    uint8_t frame[2048];
+    struct net_host host = them;
+    for (host.address = US + 256; host.address < US + 256 + count; host.address++) {
+        ring_send(0, frame, net_build_arp_request(&host, US, frame));
+        poll_port(now_ns);
+        ring_receive(0, frame);
+    }
+    poll_port(now_ns + SECOND_NS);
+}
+
+static void the_table_grows_with_the_limits(void **state) {
+    hear_hosts(1030, 200 * SECOND_NS);
+    assert_int_equal(counted(PORT_COUNT_NEIGHBOUR_EVICTIONS), 6);
+    port->ops->grow(port, 2000);
+    hear_hosts(2000, 202 * SECOND_NS);
+    assert_int_equal(counted(PORT_COUNT_NEIGHBOUR_EVICTIONS), 6);
 }
 
 static void *poll_elsewhere(void *argument) {
@@ -234,7 +284,9 @@ SUITE(port_dpdk) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(says_where_it_is, clear, all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(unresolved_asks_once_then_sends, clear, all_mbufs_are_home),
-        cmocka_unit_test_setup_teardown(a_full_device_drops_and_counts, clear, all_mbufs_are_home),
+        cmocka_unit_test_setup_teardown(frames_wait_for_a_full_device_and_members_go_first, clear,
+                                        all_mbufs_are_home),
+        cmocka_unit_test_setup_teardown(a_stuck_device_drops_and_counts, clear, all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(delivers_good_ones_out_of_a_mixed_burst, clear,
                                         all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(answers_arp_and_learns_the_asker, clear,
@@ -243,6 +295,9 @@ SUITE(port_dpdk) {
                                         all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(off_subnet_goes_to_the_gateway, clear, all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(a_plain_thread_may_poll, clear, all_mbufs_are_home),
+        cmocka_unit_test_setup_teardown(a_datagram_for_a_host_that_is_off_ends, clear,
+                                        all_mbufs_are_home),
+        cmocka_unit_test_setup_teardown(the_table_grows_with_the_limits, clear, all_mbufs_are_home),
         cmocka_unit_test_setup_teardown(opening_names_what_is_wrong, clear, all_mbufs_are_home),
     };
     return cmocka_run_group_tests(tests, open_port, close_port);

@@ -9,7 +9,6 @@
 
 #include <rte_ethdev.h>
 #include <rte_flow.h>
-#include <rte_version.h>
 
 #include "base.h"
 #include "names.h"
@@ -97,7 +96,6 @@ static void the_drops_of_the_card_are_counted(void **state) {
     assert_int_equal(port->counters[PORT_COUNT_CARD_TX_ERRORS], 4);
 }
 
-#if RTE_VERSION >= RTE_VERSION_NUM(22, 11, 0, 0)
 static void a_card_is_left_alone_during_a_repair_and_set_up_after_it(void **state) {
     readings = flow_rules = multicast_lists = 0;
     ring_raise(0, RTE_ETH_EVENT_ERR_RECOVERING);
@@ -164,18 +162,15 @@ static void the_port_ends_during_a_repair(void **state) {
     else
         closing_waits_for_the_repair();
 }
-#endif
 
 int main(int count, char **arguments) {
     ending = arguments[count - 1];
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_queue_drops_its_own_frames),
         cmocka_unit_test(the_drops_of_the_card_are_counted),
-#if RTE_VERSION >= RTE_VERSION_NUM(22, 11, 0, 0)
         cmocka_unit_test(a_card_is_left_alone_during_a_repair_and_set_up_after_it),
         cmocka_unit_test(a_repair_between_two_readings_is_noticed),
         cmocka_unit_test(the_port_ends_during_a_repair),
-#endif
     };
     return cmocka_run_group_tests(tests, open_port, close_port);
 }

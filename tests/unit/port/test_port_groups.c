@@ -127,12 +127,11 @@ static void all_learn_where_a_neighbour_is(void **state) {
     uint8_t frame[2048];
     struct net_parsed parsed;
     struct net_host new = {.address = THEM + 5, .port = 9000, .mac = {2, 0, 0, 0, 0, 7}};
-    assert_int_equal(send_from(1, new.address), 0);
+    assert_int_equal(send_from(1, new.address), 1);
     assert_int_equal(ring_receive(1, frame), 60);
     assert_int_equal(net_parse(&new, frame, 60, 0, &parsed), NET_ARP_REQUEST);
     ring_send(0, frame, net_build_arp_reply(&new, &parsed, frame));
     assert_int_equal(poll_port(0) + poll_port(1), 0);
-    assert_int_equal(send_from(1, new.address), 1);
     assert_int_equal(ring_receive(0, frame), 0); // each group sends on its own queue
     assert_int_equal(ring_receive(1, frame), 142);
     assert_memory_equal(frame, new.mac, NET_MAC_BYTES);
@@ -152,7 +151,9 @@ static void all_learn_a_new_mac_from_a_request(void **state) {
 
 static void the_groups_share_one_budget_for_arp(void **state) {
     (void)state;
+    packets[0]->to_node = 2;
     for (uint32_t i = 0; i < 40; i++) send_from(i % GROUPS, THEM + 100 + i);
+    packets[0]->to_node = 0;
     assert_in_range(counted(0, PORT_COUNT_ARP_SENT) + counted(1, PORT_COUNT_ARP_SENT), 5, 10);
     assert_true(counted(1, PORT_COUNT_ARP_POSTPONED) > 0);
 }

@@ -123,8 +123,8 @@ static void asks_on_all_links_and_sends_on_one(void **state) {
     uint8_t frame[2048], reply[NET_FRAME_MIN];
     struct net_parsed parsed;
     struct net_host them = other(1);
-    assert_int_equal(send_to(4 * S, them.address, 2), 0);
-    assert_int_equal(counted(PORT_COUNT_TX_DROP_UNRESOLVED), 2);
+    assert_int_equal(send_to(4 * S, them.address, 2), 2);
+    assert_int_equal(counted(PORT_COUNT_TX_AWAITED_ARP), 2);
     assert_int_equal(counted(PORT_COUNT_ARP_SENT), LINKS);
     for (uint32_t i = 0; i < LINKS; i++) {
         assert_int_equal(ring_receive(i, frame), 60);
@@ -134,7 +134,7 @@ static void asks_on_all_links_and_sends_on_one(void **state) {
         if (i == 1) ring_send(1, reply, net_build_arp_reply(&there, &parsed, reply));
     }
     assert_int_equal(poll_port(4 * S + 1), 0);
-    assert_int_equal(send_to(4 * S + 2, them.address, 3), 3);
+    assert_int_equal(send_to(4 * S + 2, them.address, 1), 1);
     assert_int_equal(ring_receive(0, frame), 0);
     assert_int_equal(ring_receive(2, frame), 0);
     for (uint32_t i = 0; i < 3; i++) {
@@ -226,10 +226,10 @@ static void a_full_link_costs_the_others_nothing(void **state) {
     meet(8 * S, 1, &free_one, mac);
     uint32_t sent = 0;
     for (uint32_t i = 0; i < 4; i++) sent += send_to(8 * S, full.address, PACKET_BURST);
-    assert_int_equal(sent, WIRE - 1);
-    assert_int_equal(counted(PORT_COUNT_TX_DROP_FULL), 4 * PACKET_BURST - sent);
     assert_int_equal(send_to(8 * S, free_one.address, 2), 2);
     assert_int_equal(ring_receive(1, frame), 142);
+    assert_false(port->ops->is_congested(port, 9 * S));
+    assert_int_equal(counted(PORT_COUNT_TX_DROP_FULL), sent - (WIRE - 1));
 }
 
 SUITE(port_links) {

@@ -2,6 +2,8 @@
 // module. The linker replaces the calls.
 #include <errno.h>
 #include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -24,6 +26,7 @@ WRAP(pthread_getaffinity_np);
 WRAP(pthread_setaffinity_np);
 
 int __wrap_rte_eal_init(int count, char **words) {
+    if (count > 1 && strcmp(words[1], "--typo") == 0) exit(fputs("unknown\nUsage", stderr));
     for (int i = 0; i < count; i++) {
         size_t used = strlen(arguments);
         snprintf(arguments + used, sizeof arguments - used, "%s ", words[i]);
@@ -51,6 +54,26 @@ int __wrap_pthread_getaffinity_np(pthread_t thread, size_t bytes, cpu_set_t *cpu
 
 int __wrap_pthread_setaffinity_np(pthread_t thread, size_t bytes, const cpu_set_t *cpus) {
     return 0;
+}
+
+static pid_t program;
+
+static void at_exit(void) {
+    if (getpid() != program) kill(program, SIGKILL);
+}
+
+static void arguments_that_end_dpdk_do_not_end_the_program(void **state) {
+    char error[256];
+    program = getpid();
+    atexit(at_exit);
+    signal(SIGCHLD, SIG_IGN);
+    assert_true(dpdk_eal_would_exit(2, (char *[]){(char[]){"a"}, (char[]){"--typo"}}, error));
+    assert_string_equal(error, "unknown");
+    assert_false(dpdk_eal_would_exit(1, (char *[]){(char[]){"a"}}, error));
+    assert_false(dpdk_eal_start("--no-huge --help", error) ||
+                 dpdk_eal_start("--log-level help", error));
+    assert_non_null(strstr(error, "(they ask for help). Correct [port] eal"));
+    assert_string_equal(arguments, "");
 }
 
 static void a_high_cpu_becomes_lcore_0(void **state) {
@@ -91,6 +114,7 @@ static void a_failed_start_names_the_missing_module(void **state) {
 int main(int count, char **words) {
     const struct CMUnitTest failing[] = {cmocka_unit_test(a_failed_start_names_the_missing_module)};
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(arguments_that_end_dpdk_do_not_end_the_program),
         cmocka_unit_test(a_high_cpu_becomes_lcore_0),
         cmocka_unit_test(a_missing_card_names_the_missing_module),
         cmocka_unit_test(dpdk_is_cleaned_up_once),
