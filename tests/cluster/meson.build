@@ -127,6 +127,14 @@ foreach name : ['ok_to_stop', 'bootstrap', 'start_check', 'risks', 'backups', 's
     depends: name == 'risks' ? [subnet_programs, full_neighbours] : [conclaved, conclave_cli],
     suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
 endforeach
+foreach name, how : {'crowds': ['Quick', 'ci', 12], 'crowds_watches': ['Watches', 'release', 40],
+    'crowds_floods': ['Floods', 'release', 30]}
+  test(name, python_test, args: [meson.project_build_root(), files('test_crowds.py'), how[0]],
+    depends: [subnet_programs, conclave_bench], suite: ['cluster', how[1]], is_parallel: how[1] == 'ci',
+    timeout: cluster_timeout, priority: how[2])
+endforeach
+test('thread_limit', python_test, args: [meson.project_build_root(), files('test_thread_limit.py')],
+  depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 test('write_budget_nodes', python_test, args: [meson.project_build_root(), files('test_write_budget.py')],
   depends: [conclaved, conclave_cli, conclave_bench], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 test('new_certificate', find_program('key_copies.sh'), args: meson.project_build_root(), depends: cluster_programs,
