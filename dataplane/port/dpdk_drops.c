@@ -91,7 +91,7 @@ void dpdk_kernel_drops_begin(struct dpdk_kernel_drops *drops, const struct dpdk_
 }
 
 // af_xdp's imissed is rx_dropped, which counts a lack of buffers. But its ring is full before that.
-// A packet socket forgets its count when it is read, so a driver that reads it too counts no drop twice.
+// A packet socket forgets its count when it is read, also if the driver reads it.
 static uint64_t read_socket(const struct dpdk_socket *one) {
     struct xdp_statistics xdp = {.rx_ring_full = one->total};
     struct tpacket_stats packet = {0};

@@ -15,7 +15,7 @@ static bool is_over_limit(const struct send_queue *queue) {
 static void note_drain(struct send_queue *queue, uint64_t now_ns, uint64_t bytes) {
     queue->moved_ns = now_ns;
     queue->drained += bytes;
-    if (now_ns < queue->began_ns + SEND_QUEUE_PATIENCE_NS / 4) return;
+    if (now_ns < queue->began_ns + SEND_QUEUE_TIMEOUT_NS / 4) return;
     queue->slow_until_ns = now_ns + SECOND_NS;
     if (!queue->is_certain) queue->stuck -= min_u64(queue->stuck, bytes);
     queue->extra = 0;
@@ -24,7 +24,7 @@ static void note_drain(struct send_queue *queue, uint64_t now_ns, uint64_t bytes
 static bool has_waited_in_vain(const struct send_queue *queue, uint64_t now_ns) {
     bool is_slow = queue->is_raw || now_ns < queue->slow_until_ns;
     return now_ns >=
-           queue->moved_ns + (is_slow ? SEND_QUEUE_SLOW_PATIENCE_NS : SEND_QUEUE_PATIENCE_NS);
+           queue->moved_ns + (is_slow ? SEND_QUEUE_SLOW_TIMEOUT_NS : SEND_QUEUE_TIMEOUT_NS);
 }
 
 bool send_queue_evaluate(struct send_queue *queue, uint64_t now_ns, uint64_t queued) {
@@ -42,7 +42,7 @@ bool send_queue_evaluate(struct send_queue *queue, uint64_t now_ns, uint64_t que
     if (is_long && has_waited_in_vain(queue, now_ns)) {
         if (!queue->is_raw) queue->extra = min_u64(2 * queue->extra + SEND_QUEUE_BYTES, EXTRA_MAX);
         queue->stuck = queued;
-        queue->is_certain = now_ns >= queue->moved_ns + SEND_QUEUE_SLOW_PATIENCE_NS;
+        queue->is_certain = now_ns >= queue->moved_ns + SEND_QUEUE_SLOW_TIMEOUT_NS;
         queue->slow_until_ns = 0;
         is_long = false;
     }

@@ -11,10 +11,10 @@
 
 // As the kernel counts: about 30 full frames, or 35 ms at 10 Mbit/s.
 #define SEND_QUEUE_BYTES (64u * 1024)
-// How long nothing may leave: more than a full frame takes at 10 Mbit/s, and much longer if the link
-// has just been seen to be slow.
-#define SEND_QUEUE_PATIENCE_NS      (2 * MS_NS)
-#define SEND_QUEUE_SLOW_PATIENCE_NS (100 * MS_NS)
+// How long nothing may leave: more than a full frame takes at 10 Mbit/s, and much longer if the
+// link has just been seen to be slow.
+#define SEND_QUEUE_TIMEOUT_NS      (2 * MS_NS)
+#define SEND_QUEUE_SLOW_TIMEOUT_NS (100 * MS_NS)
 
 struct send_queue {  // all zeros at first
     uint64_t queued; // bytes at the last reading
@@ -27,7 +27,7 @@ struct send_queue {  // all zeros at first
     uint64_t began_ns, moved_ns; // when the wait began, and when bytes last left
     uint64_t slow_until_ns;      // until then, the link counts as slow
     bool waits;                  // the last reading has found the queue long
-    bool is_certain;             // `stuck` has stayed for the long patience
+    bool is_certain;             // `stuck` has stayed for the long timeout
     bool is_raw;                 // set by the owner: nothing in this socket waits for ARP
 };
 

@@ -1,5 +1,5 @@
-// A socket's send queue, on a model of a link. The worst bugs: a slow link passes for dead hosts, so
-// that its queue grows, and dead hosts pass for a slow link, so that the living wait.
+// A socket's send queue, on a model of a link. The worst bugs: a slow link passes for dead hosts,
+// so that its queue grows, and dead hosts pass for a slow link, so that the living wait.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -63,7 +63,7 @@ static void heartbeats_for_dead_members_cause_one_wait(void **state) {
         for (uint64_t ns = ms * MS_NS; send_queue_evaluate(&queue, ns, ms % 3000 * 42);
              ns += STEP_NS)
             steps++;
-    assert_int_equal(steps * STEP_NS, SEND_QUEUE_PATIENCE_NS);
+    assert_int_equal(steps * STEP_NS, SEND_QUEUE_TIMEOUT_NS);
 }
 
 SUITE(send_queue) {
