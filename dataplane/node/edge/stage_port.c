@@ -318,6 +318,26 @@ static bool take_pacing(struct stage_port *stage, struct packet *packet,
            gate_is_paced(stage->gate, &packet->sender, secret);
 }
 
+// Whether the frame only repeats a watch's question whose answer waits here. A second answer would
+// make the others wait longer, so that their clients would repeat their questions too.
+static bool awaits_held_answer(const struct stage_port *stage, const struct packet *packet) {
+    uint32_t offset = 0;
+    const struct wire_request *asked = (const void *)wire_next(packet->data, &offset);
+    if (asked == NULL || asked->head.type != WIRE_REQUEST ||
+        (asked->op != WIRE_OP_WATCH && asked->op != WIRE_OP_FEED) ||
+        wire_next(packet->data, &offset) != NULL)
+        return false;
+    for (uint32_t i = 0; i < stage->held.count; i++) {
+        const struct packet *held =
+            stage->held.packets[(stage->held.first + i) % STAGE_HELD_PACKETS];
+        const struct wire_reply *reply = (const void *)(held->data + sizeof(struct wire_frame));
+        if (held->endpoint == packet->endpoint && reply->head.type == WIRE_REPLY &&
+            reply->op == asked->op && reply->sequence == asked->sequence)
+            return true;
+    }
+    return false;
+}
+
 // True: the packet goes to consensus. False: it stays in this stage.
 static bool admit_frame(struct stage_port *stage, uint64_t now_ns, struct packet *packet) {
     const struct wire_frame *frame = (const struct wire_frame *)packet->data;
@@ -337,6 +357,10 @@ static bool admit_frame(struct stage_port *stage, uint64_t now_ns, struct packet
         return false;
     if (frame->flags & WIRE_FRAME_NARROW && frame->source == 0) packet->endpoint |= ENDPOINT_NARROW;
     count_frames(stage, STAGE_PORT_COUNT_FRAMES, 1);
+    if (stage->held.count > 0 && frame->source == 0 && awaits_held_answer(stage, packet)) {
+        count_frames(stage, STAGE_PORT_COUNT_TX_SHED_CLIENT, 1);
+        return false;
+    }
     bool is_paced = first->type == WIRE_PACED && take_pacing(stage, packet, account);
     if (stage->pool.free_count >= STAGE_RX_RESERVE &&
         (account == NULL || is_paced || !gate_limits(account)))

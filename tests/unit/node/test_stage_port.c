@@ -216,6 +216,31 @@ static void members_pass_the_clients_that_wait_for_a_congested_port(void **state
     assert_int_equal(f.stage.held.copies.free_count, STAGE_HELD_COPIES);
 }
 
+static void ask_watch(uint64_t sequence) {
+    struct wire_writer writer;
+    wire_begin(&writer, f.in.data, WIRE_FRAME_MAX, CLUSTER, f.stage.group, 0);
+    struct wire_request *request = wire_add(&writer, WIRE_REQUEST, 0, sizeof *request);
+    request->op = WIRE_OP_WATCH;
+    request->sequence = sequence;
+    f.in.length = (uint16_t)wire_finish(&writer);
+    f.in.endpoint = CLIENT;
+    f.waits = true;
+    stage_port_poll(&f.stage, 1);
+}
+
+static void a_question_whose_answer_waits_gets_no_second_one(void **state) {
+    struct packet *answer = *packet_peek(&f.stage.pool);
+    f.congested = true;
+    hand_over(0, 0, WIRE_REPLY, 200);
+    struct wire_reply *reply = (void *)(answer->data + sizeof(struct wire_frame));
+    reply->op = WIRE_OP_WATCH;
+    reply->sequence = 7;
+    ask_watch(7);
+    assert_int_equal(rte_ring_count(f.stage.to_consensus), 0);
+    ask_watch(8);
+    assert_int_equal(rte_ring_count(f.stage.to_consensus), 1);
+}
+
 static void refusals_do_not_fill_a_congested_port(void **state) {
     f.congested = true;
     leave_packets(STAGE_RX_RESERVE);
@@ -318,6 +343,8 @@ SUITE(stage_port) {
         cmocka_unit_test_setup_teardown(members_pass_the_clients_that_wait_for_a_congested_port,
                                         begin, end),
         cmocka_unit_test_setup_teardown(refusals_do_not_fill_a_congested_port, begin, end),
+        cmocka_unit_test_setup_teardown(a_question_whose_answer_waits_gets_no_second_one, begin,
+                                        end),
         cmocka_unit_test(nothing_takes_the_place_of_a_renewal_or_its_session),
         cmocka_unit_test_setup_teardown(halves_cannot_name_another_sender, begin, end),
         cmocka_unit_test_setup_teardown(only_a_valid_frame_protects_its_address, begin, end),
