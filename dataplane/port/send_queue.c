@@ -5,7 +5,7 @@
 #include <sys/ioctl.h>
 
 #define EXTRA_MAX (4 * SEND_QUEUE_BYTES) // so the limit stays below the usual buffer of a socket
-#define EXTRA_NS  (10 * SECOND_NS)
+#define MEMORY_NS (10 * SECOND_NS)       // of dead hosts, and of a slow link
 
 static bool is_over_limit(const struct send_queue *queue) {
     return queue->queued >= SEND_QUEUE_BYTES + queue->stuck + queue->extra;
@@ -16,7 +16,7 @@ static void note_drain(struct send_queue *queue, uint64_t now_ns, uint64_t bytes
     queue->moved_ns = now_ns;
     queue->drained += bytes;
     if (now_ns < queue->began_ns + SEND_QUEUE_TIMEOUT_NS / 4) return;
-    queue->slow_until_ns = now_ns + SECOND_NS;
+    queue->slow_until_ns = now_ns + MEMORY_NS;
     if (!queue->is_certain) queue->stuck -= min_u64(queue->stuck, bytes);
     queue->extra = 0;
 }
@@ -33,7 +33,7 @@ bool send_queue_evaluate(struct send_queue *queue, uint64_t now_ns, uint64_t que
     queue->added = 0;
     queue->stuck = min_u64(queue->stuck, queued);
     if (now_ns >= queue->extra_until_ns) queue->extra = 0;
-    if (queued >= SEND_QUEUE_BYTES) queue->extra_until_ns = now_ns + EXTRA_NS;
+    if (queued >= SEND_QUEUE_BYTES) queue->extra_until_ns = now_ns + MEMORY_NS;
     bool is_long = is_over_limit(queue);
     if (is_long && !queue->waits) {
         queue->began_ns = queue->moved_ns = now_ns;

@@ -11,9 +11,9 @@
 
 // As the kernel counts: about 30 full frames, or 35 ms at 10 Mbit/s.
 #define SEND_QUEUE_BYTES (64u * 1024)
-// How long nothing may leave: more than a full frame takes at 10 Mbit/s, and much longer if the
+// How long nothing may leave: what a few full frames take at 10 Mbit/s, and much longer if the
 // link has just been seen to be slow.
-#define SEND_QUEUE_TIMEOUT_NS      (2 * MS_NS)
+#define SEND_QUEUE_TIMEOUT_NS      (5 * MS_NS)
 #define SEND_QUEUE_SLOW_TIMEOUT_NS (100 * MS_NS)
 
 struct send_queue {  // all zeros at first

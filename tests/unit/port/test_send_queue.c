@@ -52,7 +52,7 @@ static void two_thousand_dead_hosts_cost_milliseconds(void **state) {
     uint64_t now_ns = SECOND_NS;
     for (uint64_t queued = 0; queued < 2000 * FRAME; queued += BURST)
         while (send_queue_evaluate(&queue, now_ns, queued)) now_ns += STEP_NS;
-    assert_true(now_ns <= SECOND_NS + 40 * MS_NS);
+    assert_true(now_ns <= SECOND_NS + 16 * SEND_QUEUE_TIMEOUT_NS);
 }
 
 // The kernel discards their datagrams every 3 s.
