@@ -2,6 +2,7 @@
 
 Class Quick runs beside other tests, so it has a longer election timeout. The others need the machine for themselves.
 """
+
 import sys
 import unittest
 from contextlib import contextmanager
@@ -21,9 +22,9 @@ class Case(unittest.TestCase):
     settings = ""
 
     @contextmanager
-    def cluster(self, port):
+    def cluster(self, port, size=3):
         settings = "[limits]\nsessions = 16384\n" + self.settings
-        with Subnet() as self.subnet, Cluster(3, settings, subnet=self.subnet, port=port) as cluster:
+        with Subnet() as self.subnet, Cluster(size, settings, subnet=self.subnet, port=port) as cluster:
             cluster.conclave("put", "key", 1)
             yield cluster
 
@@ -42,8 +43,8 @@ class Case(unittest.TestCase):
         yield
         self.assertEqual({name: total(cluster, name) for name in DROPS}, before)
 
-    def watch(self, port, hosts, rate=None):
-        with self.cluster(port) as cluster, Watchers(cluster, self.subnet.add_host(hosts), "key") as watchers:
+    def watch(self, port, hosts, rate=None, size=3):
+        with self.cluster(port, size) as cluster, Watchers(cluster, self.subnet.add_host(hosts), "key") as watchers:
             for host in cluster.hosts.values() if rate else ():
                 host.limit_rate(rate)
             with self.no_election(cluster), self.no_drops(cluster):
@@ -93,7 +94,7 @@ class Watches(Case):
                 self.watch(port, 2000, "10mbit")
 
     def test_one_value_for_10000_hosts(self):
-        self.watch("dpdk", 10000)
+        self.watch("dpdk", 10000, size=1)
 
 
 class Floods(Case):

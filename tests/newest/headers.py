@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Compiles the product's files that use a library with its newest headers: headers.py BUILD dpdk|openssl"""
+
 import json
 import re
 import shlex
@@ -14,6 +15,7 @@ LIBRARIES = {
     "dpdk": ("dpdk-headers", r"\b(rte|RTE)_[A-Za-z]", "rte_version.h"),
     "openssl": ("openssl", r"<openssl/|\blibraries\.h", "openssl/opensslv.h"),
 }
+CHECK_ONLY = "-Werror", "-O0", "-U_FORTIFY_SOURCE", "-fsyntax-only"
 
 
 def commands(build, pattern, include):
@@ -28,7 +30,7 @@ def commands(build, pattern, include):
             # Without the installed headers, so that one that is gone is missed.
             options = [word for word in words[first_option : words.index("-MD")] if not is_installed_dpdk(word)]
             compiler = [word for word in words[:first_option] if "ccache" not in word]
-            found[file] = [*compiler, f"-isystem{include}", *options, "-Werror", "-O0", "-U_FORTIFY_SOURCE", "-fsyntax-only"]
+            found[file] = [*compiler, f"-isystem{include}", *options, *CHECK_ONLY]
     return found
 
 

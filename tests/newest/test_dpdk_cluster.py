@@ -1,4 +1,5 @@
 """Nodes with the newest DPDK, from the build that dpdk_cluster.sh names in NEWEST_DPDK_BUILD."""
+
 import os
 import unittest
 from pathlib import Path
