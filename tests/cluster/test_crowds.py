@@ -23,7 +23,7 @@ class Case(unittest.TestCase):
 
     @contextmanager
     def cluster(self, port, size=3):
-        settings = "[limits]\nsessions = 16384\n" + self.settings
+        settings = "[limits]\nsessions = 16384\nleases = 4096\nlocks = 4096\nclaims = 4096\n" + self.settings
         with Subnet() as self.subnet, Cluster(size, settings, subnet=self.subnet, port=port) as cluster:
             cluster.conclave("put", "key", 1)
             yield cluster
@@ -61,7 +61,9 @@ class Case(unittest.TestCase):
                 host.limit_rate(rate)
             with self.no_election(cluster):
                 words = program("bench/conclave-bench"), "--warm", 0, "-t", 4, *load
-                self.subnet.add_host().run(*words, env=cluster.variables())
+                done = self.subnet.add_host().run(*words, env=cluster.variables())
+            self.assertEqual(done.returncode, 0, done.stderr)
+            print(done.stdout)
             self.assertGreater(total(cluster, "frame.tx_held" if rate else "node.requests"), 2000)
 
 
