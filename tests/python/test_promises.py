@@ -7,6 +7,7 @@ import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import conclave
 from conclave import txn
@@ -150,6 +151,16 @@ class Quotas:
 
 class Open(Promises, WithCluster):
     how = dict(size=3)
+
+    def test_the_time_to_connect_costs_a_transaction_no_value(self):
+        job = bytes(100_000)
+        with self.connect() as producer:
+            producer.put("job", job)
+        with mock.patch("conclave._connection.Link.while_answering", return_value=False):  # that time is over
+            with self.connect() as worker:
+                self.assertEqual(worker.transaction([], [txn.get("job"), txn.delete("job")]).results[0].value, job)
+            with self.connect() as other:
+                self.assertRaises(conclave.UnknownOutcome, other.put, "job", job)
 
     def test_an_idle_holder_that_has_connected_before_the_first_election(self):
         self.cluster.kill()

@@ -322,11 +322,18 @@ class Link:
         return True
 
     async def request(
-        self, function: Any, where: bytes | int, *arguments: Any, reads: bool = False, began: float | None = None
+        self,
+        function: Any,
+        where: bytes | int,
+        *arguments: Any,
+        reads: bool = False,
+        takes: bool = False,
+        began: float | None = None,
     ) -> Answer:
         """One request, for the group with this name or number. It waits while too many others are open.
 
         began: what an earlier connect() of the same call has returned. All waits count towards the timeout.
+        takes: giving up could lose a value that it has removed, so only the library decides when it ends.
         """
         began = await self.connect() or began
         group = where if isinstance(where, int) else self.group_of(where)
@@ -340,7 +347,7 @@ class Link:
             raise
         pending.then(functools.partial(self._in_flight.leave, permit))
         try:
-            if began is None or await self.while_answering(pending, began):
+            if began is None or takes or await self.while_answering(pending, began):
                 return await pending
         finally:
             # The library would send a change again, perhaps after a later one. A downgrade must arrive.

@@ -41,9 +41,11 @@ async def _run(
     steps += [_steps.action(link, action, _native.ELSE) for action in failure]
     steps[-1] = steps[-1]._replace(flags=steps[-1].flags | flags)
     group = _steps.group_of(link, steps)
+    gets = [action.what == "get" for action in success + failure]
+    takes = any(gets) and not all(gets)
     try:
         with plain_numbers_explained(*(action.lease for action in success + failure)):
-            return await link.request(_native.transact, group, _steps.native(steps), count, began=began)
+            return await link.request(_native.transact, group, _steps.native(steps), count, takes=takes, began=began)
     except (Conflict, NotFound, Mismatch, Full, Denied, LockLost, InvalidArgument) as error:
         _explain(error, steps, len(conditions), count - len(failure))
         raise

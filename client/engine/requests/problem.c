@@ -5,9 +5,12 @@
     "This identity has used up its quota of " name ": free some, or ask the operator for more."
 static const char *full_table(uint16_t table) {
     static const char *const quotas[] = {
-        QUOTA("sessions"), QUOTA("leases"),
-        QUOTA("claims"),   QUOTA("keys") " A forgotten decision counts for 60 s.",
-        QUOTA("bytes"),    QUOTA("watches")};
+        QUOTA("sessions"),
+        QUOTA("leases"),
+        QUOTA("claims"),
+        QUOTA("keys") " A forgotten decision counts for 60 s.",
+        QUOTA("bytes") " Values that a transaction has not fetched count for up to 60 s.",
+        QUOTA("watches")};
     switch (table) {
     case WIRE_TABLE_SESSION:
         return "The cluster has reached its limit of clients ([limits] sessions): a client that "
