@@ -82,6 +82,13 @@ void play_new_credentials_go_unused(struct scenario *s);
     {"denial-between-steps", "the ledger sees a node that lags", play_denial_between_steps}, \
     {"new-credentials-go-unused", "a simulated client repeats its denied requests as soon as it has new credentials", play_new_credentials_go_unused}
 
+// scenario_watch.c
+void play_others_end_idle_watch(struct scenario *s);
+void play_notice_to_old_channel(struct scenario *s);
+#define SCENARIOS_WATCH \
+    {"others-end-idle-watch", "a watch needs only its own events from the history", play_others_end_idle_watch}, \
+    {"notice-to-old-channel", "a holder hears of a loss at once, whichever channel it has by then", play_notice_to_old_channel}
+
 // scenario_keys.c
 void play_removed_node_is_expelled(struct scenario *s);
 void play_late_node_ticket_ends(struct scenario *s);

@@ -253,6 +253,13 @@ enum sim_hold_count { // what programs do: sim_program.h
     SIM_HOLD_COUNTS
 };
 
+enum sim_delay_count {
+    SIM_CHANNELS_AGED,
+    SIM_NOTICES_IN_TIME,
+    SIM_IDLE_BEYOND_HISTORY,
+    SIM_DELAYS
+};
+
 enum sim_path_act { // what the party on the path does with a datagram
     SIM_PATH_REPLAY,
     SIM_PATH_REDIRECT,
@@ -286,6 +293,7 @@ struct sim_stats {
     uint64_t histories_cut;      // runs that were too long for a history
     uint64_t opened, forged; // sealed frames that were accepted; datagrams of a party without keys
     uint64_t access[SIM_ACCESS_COUNTS], keys[SIM_KEY_COUNTS], holds[SIM_HOLD_COUNTS];
+    uint64_t delays[SIM_DELAYS];
     uint64_t path_acts[SIM_PATH_ACTS], searched;
     uint64_t path_taken[SIM_SEALED_KINDS], path_sent[SIM_SEALED_KINDS]; // before and after the act
     uint64_t lying, twins, lies[16]; // runs with them; by enum lie

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "sim_client.h"
+#include "sim_security.h"
 #include "wire.h"
 
 uint64_t client_clock(struct client *client) {
@@ -246,6 +247,7 @@ static void step_client(struct client *client) {
         begin_incarnation(client);
     }
     if (sim->now_ns < client->suspended_ns) return;
+    notices_check(client);
     if (client->new_credentials) engine_credentials_replaced(client->engine, client_clock(client));
     client->new_credentials = false;
     if (client->program != NULL) program_resume(client->program);
@@ -255,6 +257,7 @@ static void step_client(struct client *client) {
         if (client->deaf) kept_lose_wanted(bytes, length);
         uint64_t before = engine_counter(client->engine, ENGINE_COUNT_WANTED);
         engine_receive(client->engine, client_clock(client), from, bytes, length);
+        notices_note_frame(client, from);
         uint64_t wanted = engine_counter(client->engine, ENGINE_COUNT_WANTED) - before;
         if (wanted > 0 && wire_check(bytes, length) == WIRE_VALID)
             kept_note_wanted(client, bytes, wanted);
@@ -429,13 +432,24 @@ void sim_workload_final_check(struct sim_workload *workload) {
     }
 }
 
+// In half of the runs with short channels, many leaders are preempted. See sim_notices.c.
+static void favour_preemption(struct sim_workload *workload) {
+    struct sim *sim = workload->sim;
+    if (!sim_channels_age_fast(sim) || sim->options.seed % 2 != 0 ||
+        sim->options.without & SIM_FAULT_BIT(SIM_CAMPAIGN))
+        return;
+    sim->faults.rate[SIM_CAMPAIGN] = max_u32(sim->faults.rate[SIM_CAMPAIGN], 300000);
+    memset(workload->policies, WIRE_POLICY_PREEMPT, sizeof workload->policies);
+}
+
 struct sim_workload *sim_workload_create(struct sim *sim) {
-    struct sim_workload *workload = calloc(1, sizeof *workload);
+    struct sim_workload *workload = sim->workload = calloc(1, sizeof *workload);
     workload->sim = sim;
     workload->client_count = 2 + (uint32_t)sim_draw(sim, SIM_CLIENTS_MAX - 1);
     if (sim->options.clients != 0) workload->client_count = sim->options.clients;
     for (uint32_t i = 0; i < SIM_TARGETS; i++)
         workload->policies[i] = (uint8_t)sim_draw(sim, WIRE_POLICIES);
+    favour_preemption(workload);
     for (uint32_t i = 0; i < workload->client_count; i++) {
         struct client *client = &workload->clients[i];
         client->sim = sim;
@@ -450,6 +464,7 @@ struct sim_workload *sim_workload_create(struct sim *sim) {
             (100000 + sim_draw(sim, 1000)) * SIM_MS; // it may stop for a while
         begin_incarnation(client);
     }
+    notices_observe(workload);
     return workload;
 }
 
@@ -462,5 +477,6 @@ void sim_workload_destroy(struct sim_workload *workload) {
     }
     heap_release_all();
     sim_fenced_observe(NULL);
+    notices_observe(NULL);
     free(workload);
 }

@@ -35,6 +35,17 @@ struct call {
     uint32_t name; // of a target
 };
 
+struct renewal { // the newest answer that has extended a lease
+    uint64_t deadline_ns, at_ns;
+    uint64_t node, channel; // from which it came
+};
+
+struct loss {              // of a grant, which its holder has yet to hear of: sim_notices.c
+    uint64_t token, at_ns; // token 0: none
+    const struct sim_machine *leader;
+    struct renewal renewal;
+};
+
 struct lease {
     struct client *client;
     uint64_t id;                  // 0: none
@@ -43,6 +54,7 @@ struct lease {
     uint64_t next_ns;             // when to request the next one
     const struct target *shunned; // not requested again under this lease; or NULL
     uint64_t granted[SIM_NAMES], wanted[SIM_NAMES]; // the last tokens that the engine has heard so
+    struct renewal renewal;
 };
 
 struct target { // a name for which clients compete
@@ -73,6 +85,7 @@ struct task { // one lock at a time, or several together
     uint64_t begun_ns;    // of the open operation
     uint64_t cancel_ns;   // when it stops waiting; 0: never
     uint64_t call_number; // of the open operation
+    struct loss loss;
     struct call calls[CLIENT_CALLS];
 };
 
@@ -237,6 +250,11 @@ void abandoned_check_frame(const struct client *client, const void *frame); // t
 void deputy_step(struct client *client);
 uint64_t deputy_wakes(const struct client *client);
 void deputy_end(struct client *client);
+
+// sim_notices.c
+void notices_observe(struct sim_workload *workload);           // NULL: no longer
+void notices_note_frame(struct client *client, uint64_t from); // after the engine has taken it
+void notices_check(struct client *client);                     // before the client does anything
 
 // sim_told.c
 void told_begin(struct key_call *call, const struct engine_transaction *transaction);

@@ -18,6 +18,7 @@ struct sim_dialer {
         uint64_t address, knock_ns;
         struct handshake_client handshake;
     } errands[SIM_MACHINES_MAX];
+    uint64_t last_channel, skipped_s; // the second one of the wall clock, at the last frame
     struct dialer dialer;
 };
 
@@ -72,6 +73,7 @@ struct sim_dialer *sim_dialer_create(struct sim_seal *seal,
     memset(own, 0, offsetof(struct sim_dialer, dialer.links));
     for (uint32_t i = 0; i < DIALER_LINKS; i++) dialer->links[i].used_ns = 0;
     own->seal = seal;
+    own->skipped_s = seal->skipped_s;
     own->send = send;
     own->context = context;
     own->credentials =
@@ -84,8 +86,32 @@ struct sim_dialer *sim_dialer_create(struct sim_seal *seal,
     return own;
 }
 
+// The dialer's clock stays, because its other times are short.
+static void age_channels(struct sim_dialer *own, uint64_t older_than_ns) {
+    struct sim *sim = own->seal->sim;
+    for (uint32_t i = 0; i < own->dialer.link_count; i++) {
+        struct dialer_link *link = &own->dialer.links[i];
+        uint64_t age_ns = sim->now_ns - link->opened_ns;
+        if (link->id[link->newest] == 0 || age_ns < older_than_ns || age_ns >= CHANNEL_NS) continue;
+        link->opened_ns -= CHANNEL_NS;
+        sim->stats.delays[SIM_CHANNELS_AGED]++;
+    }
+}
+
+void sim_dialer_pass_hour(struct sim_dialer *own) {
+    age_channels(own, 0);
+}
+
+static void pass_time(struct sim_dialer *own) {
+    const struct sim *sim = own->seal->sim;
+    if (own->skipped_s != own->seal->skipped_s && sim->bft == NULL) sim_dialer_pass_hour(own);
+    own->skipped_s = own->seal->skipped_s;
+    if (sim_channels_age_fast(sim)) age_channels(own, (60 + sim->options.seed % 101) * SIM_MS);
+}
+
 void sim_dialer_send(struct sim_dialer *own, uint64_t to, const void *frame, uint32_t length) {
     _Alignas(8) uint8_t sealed[WIRE_FRAME_MAX];
+    pass_time(own);
     if (dialer_seal(&own->dialer, own->seal->sim->now_ns, (struct dialer_peer){to}, frame, length,
                     sealed) == DIALER_SEALED)
         send_datagram(own, to, sealed, length);
@@ -98,11 +124,26 @@ bool sim_dialer_receive(struct sim_dialer *own, uint64_t from, void *bytes, uint
         on_handshake(own, from, bytes);
         return false;
     }
+    uint64_t channel = kind != 0 ? ((const struct sealed_head *)bytes)->id : 0;
     if (!dialer_receive(&own->dialer, own->seal->sim->now_ns, from, bytes, length)) return false;
     sim_seal_opened(own->seal, hash);
+    own->last_channel = channel;
     return true;
 }
 
 uint64_t sim_dialer_resets(const struct sim_dialer *own) {
     return own->dialer.counters[DIALER_COUNT_RESETS];
+}
+
+uint64_t sim_dialer_last_channel(const struct sim_dialer *own) {
+    return own->last_channel;
+}
+
+// The node may have ended a channel that is doubted.
+bool sim_dialer_has_channel(const struct sim_dialer *own, uint64_t id) {
+    for (uint32_t i = 0; i < own->dialer.link_count; i++) {
+        const struct dialer_link *link = &own->dialer.links[i];
+        if (link->id[0] == id || link->id[1] == id) return !link->doubted;
+    }
+    return false;
 }

@@ -57,6 +57,7 @@ struct place {
     void *reset_context;
     struct sim_link link;
     uint64_t link_free_ns; // its queue is empty then
+    uint64_t troubled_ns;
     bool narrow;
     bool cut_to[NET_PLACES_MAX]; // by place number
 };
@@ -128,12 +129,17 @@ static uint64_t cross_link(struct place *to, uint64_t now_ns, uint32_t length) {
     return to->link_free_ns + link->delay_ns;
 }
 
+static void trouble(struct place *place, uint64_t until_ns) {
+    place->troubled_ns = max_u64(place->troubled_ns, until_ns);
+}
+
 static void deliver(struct sim_net *net, struct place *to, uint64_t from, const void *bytes,
                     uint32_t length) {
     struct sim *sim = net->sim;
     uint64_t crossed_ns = cross_link(to, sim->now_ns, length);
     if (to->count == NET_QUEUE_MAX || crossed_ns == UINT64_MAX) {
         sim->stats.faults[SIM_LOSS]++;
+        trouble(to, sim->now_ns);
         return;
     }
     struct datagram *datagram = take_datagram();
@@ -142,8 +148,9 @@ static void deliver(struct sim_net *net, struct place *to, uint64_t from, const 
     datagram->length = length;
     memcpy(datagram->bytes, bytes, length);
     datagram->due_ns = crossed_ns + 5000 + sim_draw(sim, 20000);
-    if (sim_strikes(sim, SIM_DELAY)) datagram->due_ns += sim_draw(sim, 50 * SIM_MS);
+    if (sim_strikes(sim, SIM_DELAY)) trouble(to, datagram->due_ns += sim_draw(sim, 50 * SIM_MS));
     if (sim_strikes(sim, SIM_FLIP)) {
+        trouble(to, sim->now_ns);
         uint32_t bit = (uint32_t)sim_draw(sim, length * 8u);
         datagram->bytes[bit / 8] ^= (uint8_t)(1u << (bit % 8));
     }
@@ -200,16 +207,22 @@ static void transmit(struct sim_net *net, uint64_t from, uint64_t to, const void
     sim_fold(sim, sum ^ from, sim->now_ns ^ to);
     if (sim->seal == NULL && !sim_net_passes(net, from, to, bytes, length)) return;
     if (target == NULL || source == NULL) return;
-    if (to == net->detour.sender && is_disguised(&net->detour, bytes, length))
+    if (to == net->detour.sender && is_disguised(&net->detour, bytes, length)) {
         from = swapped(&net->detour, from);
+        trouble(target, sim->now_ns);
+    }
     if (sim->bft != NULL && (from = sim_heard_as(sim, from, number_of(net, target))) == 0) return;
     bring_old(net, from, target->endpoint, bytes, length);
     if (source->cut_to[number_of(net, target)] ||
         ((source->narrow || target->narrow) && length > NET_NARROW_BYTES)) {
         sim->stats.cut_off++;
+        trouble(target, sim->now_ns);
         return;
     }
-    if (sim_strikes(sim, SIM_LOSS)) return;
+    if (sim_strikes(sim, SIM_LOSS)) {
+        trouble(target, sim->now_ns);
+        return;
+    }
     deliver(net, target, from, bytes, length);
     if (sim->bft != NULL) sim_net_inject(net, from, sim_twin_of(sim, to), bytes, length);
     if (sim_strikes(sim, SIM_DUPLICATE)) deliver(net, target, from, bytes, length);
@@ -389,6 +402,14 @@ bool sim_net_is_narrow(struct sim_net *net, uint64_t from, uint64_t to) {
 
 void sim_net_narrow(struct sim_net *net, uint64_t endpoint) {
     place_of(net, endpoint)->narrow = true;
+}
+
+uint64_t sim_net_troubled_ns(struct sim_net *net, uint64_t endpoint) {
+    return place_of(net, endpoint)->troubled_ns;
+}
+
+struct sim_dialer *sim_net_dialer(struct sim_net *net, uint64_t endpoint) {
+    return place_of(net, endpoint)->dialer;
 }
 
 void sim_net_set_link(struct sim_net *net, uint64_t endpoint, struct sim_link link) {

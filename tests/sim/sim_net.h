@@ -15,4 +15,8 @@ void sim_net_set_link(struct sim_net *net, uint64_t endpoint, struct sim_link li
 // Opens another socket of the client at this endpoint, with the same credentials.
 struct port *sim_net_second_port(struct sim_net *net, uint64_t endpoint);
 
+// The last time until which a datagram for this endpoint was lost, damaged or delayed.
+uint64_t sim_net_troubled_ns(struct sim_net *net, uint64_t endpoint);
+struct sim_dialer *sim_net_dialer(struct sim_net *net, uint64_t endpoint); // NULL: it has none
+
 #endif

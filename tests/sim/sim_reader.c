@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim_internal.h"
+#include "sim_idle.h"
 #include "wire.h"
 
 #define READER_OPEN  256u
@@ -23,6 +23,7 @@ struct sim_reader {
         uint64_t token;    // newest token of that name that a client had believed in
         uint32_t name;
     } asked[READER_OPEN];
+    struct sim_idle idle;
 };
 
 struct sim_reader *sim_reader_create(struct sim *sim) {
@@ -89,9 +90,10 @@ void sim_reader_flood(struct sim_reader *reader, const struct sim_machine *machi
         send_question(reader, machine, UINT64_MAX - i, "flood", 0); // nobody waits for the answer
 }
 
-static void on_reply(struct sim_reader *reader, const struct wire_reply *reply) {
+static void on_reply(struct sim_reader *reader, uint64_t from, const struct wire_reply *reply) {
     struct sim *sim = reader->sim;
     uint32_t at = reply->sequence % READER_OPEN;
+    if (reply->op == WIRE_OP_WATCH) sim_idle_check(&reader->idle, sim, from, reply);
     if (reply->status == WIRE_BUSY) sim->stats.busy++;
     if (reply->status != WIRE_OK || reader->asked[at].sequence != reply->sequence) return;
     sim->stats.reads++;
@@ -121,13 +123,14 @@ uint64_t sim_reader_step(struct sim_reader *reader) {
         if (sim->bft != NULL) continue;                        // one node's word proves nothing
         recorder_received(&sim->recorder, 0, sim->now_ns, bytes, length);
         while ((head = wire_next(bytes, &offset)) != NULL)
-            if (head->type == WIRE_REPLY) on_reply(reader, (const struct wire_reply *)head);
+            if (head->type == WIRE_REPLY) on_reply(reader, from, (const struct wire_reply *)head);
     }
     if (sim->now_ns >= reader->next_ns) {
         reader->next_ns = sim->now_ns + sim_draw(sim, reader->pace_ns);
         if (sim->bft != NULL)
             reader->next_ns += sim->bft->client_lies ? sim_draw(sim, 100 * SIM_MS) : SECOND_NS;
         ask_node(reader);
+        sim_idle_ask(&reader->idle, sim, reader->endpoint);
     }
     uint64_t arrives_ns = sim_net_next(reader->port);
     return arrives_ns < reader->next_ns ? arrives_ns : reader->next_ns;

@@ -75,6 +75,17 @@ bool sim_handshaker_loot(const struct sim_machine *machine,
                          struct sim_loot *loot);                // false: it never ran
 void sim_handshaker_destroy(struct sim_handshaker *handshaker); // may be NULL
 
+// ---------------------------------------------------------------- sim_dialer.c
+
+// In these runs, the hour of a client's channel passes in a fraction of a second.
+static inline bool sim_channels_age_fast(const struct sim *sim) {
+    return sim->seal != NULL && sim->bft == NULL && sim->workload != NULL &&
+           sim->options.seed % 3 == 0;
+}
+void sim_dialer_pass_hour(struct sim_dialer *dialer);              // for its present channels
+uint64_t sim_dialer_last_channel(const struct sim_dialer *dialer); // on which a frame has arrived
+bool sim_dialer_has_channel(const struct sim_dialer *dialer, uint64_t id);
+
 // ---------------------------------------------------------------- sim_thief.c
 
 struct sim_thief *sim_thief_create(struct sim_seal *seal); // free() it

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "sim_client.h"
+#include "sim_security.h"
 
 static const struct target targets[SIM_ALL_TARGETS] = {
     {"lock/0", WIRE_SPACE_LOCK, 0},      {"lock/1", WIRE_SPACE_LOCK, 0},
@@ -90,6 +91,15 @@ static void remember(struct client *client, const struct task *task, uint32_t ta
     client->old[at].name = target;
 }
 
+// A leader that can be preempted outlasts several channels. Its rivals don't wait that long.
+static uint64_t longest_hold_ns(const struct task *task) {
+    const struct sim_workload *workload = task->client->workload;
+    bool lasts = sim_channels_age_fast(workload->sim) && workload->healed_ns == 0 &&
+                 targets[task->name].space == WIRE_SPACE_ELECTION &&
+                 task->mode == WIRE_POLICY_PREEMPT;
+    return (lasts ? 1500 : 300) * SIM_MS;
+}
+
 void task_on_granted(struct task *task, const struct engine_result *result) {
     struct client *client = task->client;
     struct sim *sim = client->sim;
@@ -104,7 +114,7 @@ void task_on_granted(struct task *task, const struct engine_result *result) {
     task->token = token;
     task->hold = result->hold;
     task->doubled = false;
-    finished(task, STAGE_HOLDING, 300 * SIM_MS);
+    finished(task, STAGE_HOLDING, longest_hold_ns(task));
     remember(client, task, task->name);
     for (uint32_t i = 0; i < task->more_count; i++) remember(client, task, task->more[i]);
     sim_trace(sim, "client %u holds %s with token %lu", client->number, name, (unsigned long)token);
