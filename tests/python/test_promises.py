@@ -152,6 +152,17 @@ class Quotas:
 class Open(Promises, WithCluster):
     how = dict(size=3)
 
+    def test_a_delete_with_more_events_than_the_history_ends_no_watch(self):
+        self.cluster = self.enterContext(Cluster(1, settings="[limits]\nhistory = 64KiB\n"))
+        names = [f"many/{number:033}" for number in range(3000)]  # 80 bytes for each event
+        with self.connect() as client:
+            client.transaction([], [txn.put(name, "") for name in names])
+            with client.watch("quiet") as idle, client.watch(names[0]) as concerned:
+                client.transaction([], [txn.delete_prefix("many/")])
+                client.put("quiet", "now")
+                self.assertEqual(idle.next(TIMEOUT_S).value, b"now")
+                self.assertEqual(concerned.next(TIMEOUT_S).name, names[0])
+
     def test_the_time_to_connect_costs_a_transaction_no_value(self):
         job = bytes(100_000)
         with self.connect() as producer:
