@@ -14,6 +14,17 @@ from harness.waiting import eventually
 
 LEASES, KEYS, STEPS = 15, 65536, 2048
 LONGEST = 2  # so many leases have the longest names and values, which then fill `[limits] pieces`
+DEFAULTS = """[raft]
+log_size = 16MiB
+[wal]
+segment_size = 64MiB
+[limits]
+sessions = 16384
+leases = 1048576
+locks = 1048576
+claims = 2097152
+keys = 1048576
+"""  # the harness has smaller ones
 
 
 def fill(client: conclave.Client, number: int, lease: int) -> None:
@@ -26,7 +37,7 @@ def fill(client: conclave.Client, number: int, lease: int) -> None:
 
 class HeavyLeases(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Cluster(3))
+        self.cluster = self.enterContext(Cluster(3, DEFAULTS))
         os.environ.update(self.cluster.variables())
         self.owner = self.enterContext(conclave.Client(timeout=60))
         self.other = self.enterContext(conclave.Client(timeout=60))

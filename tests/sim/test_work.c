@@ -1,5 +1,5 @@
-// A client's many keys end together, and the others must not suffer: by expiry, by revocations and by
-// range deletes, with Raft and in the Byzantine mode. The nodes are so slow that one lease takes
+// A client's many keys end together, and the others must not suffer: by expiry, by revocations and
+// by range deletes, with Raft and in the Byzantine mode. The nodes are so slow that one lease takes
 // longer than an election timeout, and all of them much longer than the canary's TTL.
 #include <setjmp.h>
 #include <stdarg.h>
