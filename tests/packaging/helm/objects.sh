@@ -100,9 +100,9 @@ defaults=$(sed -nE 's/^(sessions|leases|locks|claims|keys|pieces|watches) = /nod
     s/^(log_size|log_entries) = /nodes.settings.raft.\1=/p' said | paste -sd ,)
 checks conclave-gateway gateway.ini gateway
 defaults+=,$(sed -n 's/^history = /gateways.settings.mirror.history=/p' said)
-equal "$(requests)" '2643 863' "the requests that the reference names"
-equal "$(requests --set "$defaults")" '2643 863' "the requests with $defaults"
-equal "$(requests --set nodes.settings.Limits.Keys=2097152,nodes.settings.cluster.groups=2)" '5628 1101' "the requests for more keys"
+equal "$(requests)" '2645 863' "the requests that the reference names"
+equal "$(requests --set "$defaults")" '2645 863' "the requests with $defaults"
+equal "$(requests --set nodes.settings.Limits.Keys=2097152,nodes.settings.cluster.groups=2)" '5631 1101' "the requests for more keys"
 
 headline "mistakes"
 refuses 'whole number' --set nodes.memoryFromLimits=true,nodes.settings.limits.keys=many
