@@ -125,6 +125,7 @@
 #include "../../protocol/names/gso.c"
 #include "../../protocol/names/lookup.c"
 #include "../../protocol/names/names.c"
+#include "../../protocol/names/sender.c"
 #include "../../protocol/wire/address.c"
 #include "../../protocol/wire/byzantine.c"
 #include "../../protocol/wire/command_pack.c"
