@@ -17,8 +17,8 @@
 #include <stdint.h>
 
 struct sender {
-    int fd;   // send through this one
-    int home; // the caller's
+    int fd;            // send through this one
+    int home;          // the caller's
     uint64_t retry_ns; // after a failure, no attempt is made until then
     bool is_steered;   // the kernel delivers everything to `home`
 };

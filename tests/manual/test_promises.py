@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """The pages of promises are short, and each promise has one sentence and a test that CI runs.
 
-    tests/manual/test_promises.py BUILD
+tests/manual/test_promises.py BUILD
 """
+
 import json
 import re
 import sys

@@ -280,7 +280,8 @@ bool session_can_skip(const struct engine_session *session, uint64_t sequence) {
 }
 
 void session_hurry_skip(struct engine_requests *requests, struct engine_session *session) {
-    struct engine_request *oldest = take_oldest(requests, session, &(uint32_t){session->open});
+    uint32_t open = session->open;
+    struct engine_request *oldest = take_oldest(requests, session, &open);
     if (oldest->meets_caches) displace(requests, oldest);
 }
 

@@ -246,7 +246,7 @@ static bool apply_entry(struct bft_service *service, uint64_t index) {
     return entry.type != BFT_ENTRY_CHECKPOINT && reply.op != WIRE_OP_EXPIRE_KEYS;
 }
 
-// No other entry follows in this round, so that watches get their turn.
+// No other entry follows in this round, so that watches are served.
 static void resume_entry(struct bft_service *service) {
     uint64_t work = machine_work(service->machine);
     struct machine_reply reply;

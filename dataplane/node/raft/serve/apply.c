@@ -111,7 +111,7 @@ static void end_slice(struct raft_service *service, uint64_t work) {
         service_time_entry(service->shared, work);
 }
 
-// No other entry follows in this round, so that reads, watches and snapshots get their turn.
+// No other entry follows in this round, so that reads, watches and snapshots can go on.
 static void resume_entry(struct raft_service *service) {
     const struct running_entry *running = &service->running;
     struct machine_reply reply;
