@@ -27,6 +27,14 @@ static void remember_lease_user(struct service *service, const struct wire_reque
     struct lease_user *user = &service->lease_users[slot];
     if (listens || !user->listens || user->lease != lease)
         *user = (struct lease_user){lease & INT64_MAX, listens, endpoint};
+    if (user->listens) renewers_note(service, lease, endpoint);
+}
+
+// A listener stays the lease's user, also after it has stopped listening and has moved.
+static uint64_t last_renewer(const struct service *service, const struct machine_notice *notice) {
+    const struct lease_user *user = &service->lease_users[notice->lease_slot];
+    if (user->lease != notice->lease) return 0;
+    return (user->listens ? renewers_find(service, notice->lease) : 0) ?: user->endpoint;
 }
 
 void service_send_result(struct service *service, uint64_t endpoint,
@@ -94,10 +102,9 @@ static bool repeats_end_of_lease(struct service *service, const struct machine_n
 // the renewals of its session say where, or those of the lease if it renews in another session.
 // Usually all three addresses are the same.
 static void send_loss(struct service *service, const struct machine_notice *notice) {
-    const struct lease_user *user = &service->lease_users[notice->lease_slot];
-    const uint64_t addresses[HOLDER_ADDRESSES] = {
-        endpoint_for(service, notice), renewers_find(service, notice->session),
-        user->lease == notice->lease ? user->endpoint : 0};
+    const uint64_t addresses[HOLDER_ADDRESSES] = {endpoint_for(service, notice),
+                                                  renewers_find(service, notice->session),
+                                                  last_renewer(service, notice)};
     for (uint32_t i = 0; i < HOLDER_ADDRESSES; i++) {
         bool is_new = addresses[i] != 0;
         for (uint32_t k = 0; k < i; k++)

@@ -2,6 +2,8 @@
 // a lock, and it renews its leases as soon as it notices that. Several clients can share a lease,
 // so only the session tells which of them holds a grant.
 //
+// A lease that has a listener is here too, under its id, which no session has.
+//
 // This is a cache. A set has the sessions with the same hash, the newest first.
 #include "serve_internal.h"
 

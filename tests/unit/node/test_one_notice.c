@@ -79,6 +79,13 @@ static void a_holder_that_has_moved_may_renew_in_another_session(void **state) {
     assert_int_equal(one_count(MOVED, WIRE_EVENT), 1);
 }
 
+static void a_holder_that_has_moved_may_have_listened_before(void **state) {
+    const struct wire_request listen = {
+        .op = WIRE_OP_LEASE_KEEPALIVE, .lease = lease, .acquire_flags = WIRE_ACQUIRE_LISTEN};
+    (void)run(holder, listen, NULL);
+    a_holder_that_has_moved_may_renew_in_another_session(state);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, hold_two, close_node)
 SUITE(one_notice) {
     const struct CMUnitTest tests[] = {
@@ -86,6 +93,7 @@ SUITE(one_notice) {
         TEST(a_holder_that_never_waited_hears_of_a_forced_release),
         TEST(a_holder_that_has_moved_hears_of_a_loss_although_it_shares_its_lease),
         TEST(a_holder_that_has_moved_may_renew_in_another_session),
+        TEST(a_holder_that_has_moved_may_have_listened_before),
     };
     return cmocka_run_group_tests_name("one_notice", tests, NULL, NULL);
 }
