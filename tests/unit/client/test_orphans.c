@@ -109,7 +109,7 @@ static uint64_t counted(const struct harness *h, enum engine_counter counter) {
 }
 
 // Nobody drives the engine for three TTLs, and its deputy runs in its place.
-static void only_work(struct harness *h, uint64_t lease) {
+static void work_and_expect(struct harness *h, uint64_t lease, bool is_lost) {
     struct engine_options options = harness_options();
     options.seed = options.nonce = 1000;
     size_t bytes = (engine_bytes(&options) + 63) / 64 * 64;
@@ -120,15 +120,18 @@ static void only_work(struct harness *h, uint64_t lease) {
         (void)engine_cover(engine, h->engine, h->now_ns);
         harness_run(h, SECOND / 10);
     }
-    assert_true(engine_lease_remaining_ns(engine, h->now_ns, lease) > 0);
+    assert_true((engine_lease_remaining_ns(engine, h->now_ns, lease) == 0) == is_lost);
     free(h->engine);
     h->engine = engine;
 }
 
-static uint32_t count_holders(struct harness *h, const char *name) {
+static void only_work(struct harness *h, uint64_t lease) {
+    work_and_expect(h, lease, false);
+}
+
+// Returns the length of the answer.
+static uint32_t call_as_another(struct harness *h, struct engine_call call) {
     struct outcome outcome = {0};
-    const struct engine_call call = {
-        .op = WIRE_OP_HOLDERS, .name = name, .name_length = (uint8_t)strlen(name)};
     struct engine_options options = harness_options();
     options.seed = options.nonce = 2000;
     size_t bytes = (engine_bytes(&options) + 63) / 64 * 64;
@@ -139,7 +142,21 @@ static uint32_t count_holders(struct harness *h, const char *name) {
     assert_int_equal(result.status, WIRE_OK);
     free(h->engine);
     h->engine = engine;
-    return result.value_length / sizeof(struct wire_claim);
+    return result.value_length;
+}
+
+static uint32_t count_holders(struct harness *h, const char *name) {
+    const struct engine_call call = {
+        .op = WIRE_OP_HOLDERS, .name = name, .name_length = (uint8_t)strlen(name)};
+    return call_as_another(h, call) / sizeof(struct wire_claim);
+}
+
+static void a_deputy_keeps_no_revoked_lease(void **state) {
+    struct harness *h = open_harness(4);
+    uint64_t lease = harness_keep(h, 10000);
+    (void)call_as_another(h, (struct engine_call){.op = WIRE_OP_LEASE_REVOKE, .lease = lease});
+    work_and_expect(h, lease, true);
+    harness_close(h);
 }
 
 static void a_deputy_releases_the_grants_of_orphans_and_no_others(void **state) {
@@ -558,6 +575,7 @@ SUITE(client_orphans) {
         cmocka_unit_test(kept_locks_go_back_when_the_cluster_is_full),
         cmocka_unit_test(many_orphans_are_settled),
         cmocka_unit_test(a_deputy_releases_the_grants_of_orphans_and_no_others),
+        cmocka_unit_test(a_deputy_keeps_no_revoked_lease),
         cmocka_unit_test(a_deputy_repeats_a_lost_return),
         cmocka_unit_test(what_the_caller_gives_up_is_not_kept),
         cmocka_unit_test(a_child_process_leaves_orphans_to_its_parent),
