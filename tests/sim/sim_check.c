@@ -44,16 +44,18 @@ void sim_check_hash(struct sim *sim, struct sim_machine *m) {
 }
 
 // A node that has applied all that any node ever has. NULL: there is none at present.
+// Between two slices, a node may have answered commands of its pack that no other node has applied.
 static const struct machine *newest_machine(const struct sim *sim) {
+    const struct machine *newest = NULL;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_machine *m = &sim->machines[i];
         if (m->node == NULL || sim_lies(sim, m)) continue;
         const struct machine *machine = node_machine(m->node);
-        if (machine_is_unfinished(machine)) continue;
-        if (machine_number(machine) - machine_first_number(machine) >= sim->stats.applied)
-            return machine;
+        if (machine_number(machine) - machine_first_number(machine) < sim->stats.applied) continue;
+        if (machine_is_unfinished(machine)) return NULL;
+        newest = newest ?: machine;
     }
-    return NULL;
+    return newest;
 }
 
 bool sim_would_accept(const struct sim *sim, uint64_t session, uint64_t sequence) {
