@@ -96,6 +96,7 @@ OUT_OF_LINE void hold_lose_all(struct engine_grant *grant, enum wire_status_code
 void hold_want_all(struct engine_grant *grant) {
     EACH(engine_hold, hold, &grant->holds, link) {
         if (hold != hold->first || !hold->user.on_wanted || hold->told_wanted) continue;
+        if (hold->state == HOLD_LOST) continue; // a deputy has left it attached
         hold->told_wanted = true;
         tell_soon(hold);
     }
@@ -230,6 +231,7 @@ enum wire_status_code hold_release(struct engine_locks *locks, uint64_t id, engi
     }
     hold->status = WIRE_OK;
     hold->failed_part = 0;
+    if (hold->state == HOLD_LOST && !hold->next) note_failure(hold, WIRE_NOT_HOLDER);
     hold->state = HOLD_RELEASING;
     hold->generation++;
     hold->done = done;
