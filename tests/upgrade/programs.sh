@@ -56,7 +56,7 @@ run_released_tests() { # INCLUDE LIBRARIES
     done
     # Only a skipped case calls the symbol conclave_open. The headers name conclave_open_v2.
     cc -D_GNU_SOURCE -Wl,--wrap=malloc,--defsym=conclave_open=0 -o "$program" \
-        -I "$1" -I "$tests"{,/client} -I "$old/source/base" "${sources[@]}" "$tests/client/live.c" "$tests/suite.c" \
+        -I "$1" -I "$tests" -I "$tests/client" -I "$old/source/base" "${sources[@]}" "$tests/client/live.c" "$tests/suite.c" \
         -L "$2" -lconclave -lcmocka -lpthread || die "the tests do not compile"
     export LD_LIBRARY_PATH=$build/client
     [[ $(ldd "$program") == *"=> $build/client/libconclave.so"* ]] || die "they would not use this library"
