@@ -129,10 +129,27 @@ static uint64_t timeout_ns(struct sim *sim) {
     return sim_strikes(sim, SIM_HASTY) ? 10 * SIM_MS + sim_draw(sim, 300 * SIM_MS) : 2000 * SIM_MS;
 }
 
+struct engine_options client_draw_options(struct sim *sim) {
+    struct engine_options options = {.allocate = heap_allocate, .release = heap_release};
+    options.seed = sim_draw(sim, UINT32_MAX);
+    options.nonce = sim_draw(sim, UINT64_MAX - 1) + 1;
+    sim_tell_endpoints(sim, &options);
+    return options;
+}
+
 static void take_reset(void *context, uint64_t from) {
-    struct client *client = context;
-    engine_take(client->engine, client_clock(client),
+    const struct engine_owner *owner = context;
+    engine_take(owner->engine, client_clock(owner->client),
                 &(struct engine_datagram){from, .opened = true});
+}
+
+struct engine *client_open_engine(struct client *client, const struct engine_options *options,
+                                  const struct port *port, struct engine_owner *owner) {
+    size_t bytes = ROUND_UP(engine_bytes(options), 64);
+    void *memory = memset(aligned_alloc(64, bytes), 0, bytes);
+    *owner = (struct engine_owner){client, engine_create(memory, options, client_clock(client))};
+    sim_net_tell_resets(client->sim->net, port->endpoint, take_reset, owner);
+    return owner->engine;
 }
 
 static void begin_incarnation(struct client *client) {
@@ -144,31 +161,22 @@ static void begin_incarnation(struct client *client) {
     if (sim_strikes(sim, SIM_NARROW)) sim_net_narrow(sim->net, client->endpoint);
     recorder_begin(&sim->recorder, (uint8_t)client->number);
     client->commits.writing = false;
-    struct engine_options options = {
-        .seed = sim_draw(sim, UINT32_MAX),
-        .nonce = sim_draw(sim, UINT64_MAX - 1) + 1,
-        .timeout_ns = timeout_ns(sim),
-        .operations = CLIENT_OPERATIONS,
-        .leases = 4,
-        .locks = CLIENT_LOCKS,
-        .watches = CLIENT_WATCHES,
-        .taken = task_on_taken,
-        .tell_user = task_on_notice,
-        .context = client,
-        .allocate = heap_allocate,
-        .release = heap_release,
-    };
+    struct engine_options options = client_draw_options(sim);
+    options.timeout_ns = timeout_ns(sim);
+    options.operations = CLIENT_OPERATIONS;
+    options.leases = 4;
+    options.locks = CLIENT_LOCKS;
+    options.watches = CLIENT_WATCHES;
+    options.taken = task_on_taken;
+    options.tell_user = task_on_notice;
+    options.context = client;
     if (options.seed % 3 == 0) { // with so small a window, a few changes need several sessions
         options.window = 1 + (uint32_t)(options.seed % 2);
         options.more_sessions = 3;
     }
     if (client->program != NULL) program_begin(client, &options);
-    sim_tell_endpoints(sim, &options);
-    size_t bytes = client->engine_bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
-    void *memory = aligned_alloc(64, bytes);
-    memset(memory, 0, bytes);
-    client->engine = engine_create(memory, &options, client_clock(client));
-    sim_net_tell_resets(sim->net, client->endpoint, take_reset, client);
+    client->engine_bytes = engine_bytes(&options);
+    client->engine = client_open_engine(client, &options, client->port, &client->owner);
     client->task_count = client->program != NULL ? 0 : 1 + (uint32_t)sim_draw(sim, CLIENT_TASKS);
     memset(&client->ghost, 0, sizeof client->ghost);
     memset(client->key_calls, 0, sizeof client->key_calls);

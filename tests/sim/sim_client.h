@@ -127,8 +127,14 @@ struct commits {
     uint8_t fates[CLIENT_COMMITS]; // bits of enum fate
 };
 
+struct engine_owner { // what the net needs to tell an engine of a reset
+    struct client *client;
+    struct engine *engine;
+};
+
 struct deputy {
     struct engine *engine; // NULL until the client was too busy to renew
+    struct engine_owner owner;
     struct port *port;
     uint64_t cover_ns; // of its next round, by the client's clock
     bool new_credentials;
@@ -141,6 +147,7 @@ struct client {
     uint64_t endpoint;
     struct port *port;
     struct engine *engine; // NULL while the client is down
+    struct engine_owner owner;
     size_t engine_bytes;
     char *key_tasks;            // memory for CLIENT_KEY_TASKS gets, lists and transactions
     struct program *program;    // NULL: it has tasks
@@ -198,6 +205,11 @@ struct sim_workload {
 
 uint64_t client_clock(struct client *client);
 uint64_t client_when(const struct client *client, uint64_t clock_ns); // in the world's time
+// Draws the seed and the nonce, and adds the nodes and the heap. The caller sets the limits.
+struct engine_options client_draw_options(struct sim *sim);
+// The engine hears of the resets at this port for as long as `owner` lives. free() it.
+struct engine *client_open_engine(struct client *client, const struct engine_options *options,
+                                  const struct port *port, struct engine_owner *owner);
 struct key_task *client_key_task(const struct client *client, size_t number);
 void client_send(struct client *client, const struct engine_datagram *datagram);
 void client_end_incarnation(struct client *client, uint64_t down_ns); // at most for this time

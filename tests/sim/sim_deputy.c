@@ -2,39 +2,22 @@
 // locks, as the library's standby thread does (client/library/standby.c). The client goes on
 // believing what the engine says, so the checks of beliefs and holds cover the deputy too.
 #include <stdlib.h>
-#include <string.h>
 
 #include "sim_client.h"
 #include "sim_net.h"
 
 #define DEPUTY_OPERATIONS 32u
 
-static void take_reset(void *context, uint64_t from) {
-    struct client *client = context;
-    engine_take(client->deputy.engine, client_clock(client),
-                &(struct engine_datagram){from, .opened = true});
-}
-
 static void open_deputy(struct client *client) {
     struct sim *sim = client->sim;
-    struct engine_options options = {
-        .seed = sim_draw(sim, UINT32_MAX),
-        .nonce = sim_draw(sim, UINT64_MAX - 1) + 1,
-        .timeout_ns = 2000 * SIM_MS,
-        .operations = DEPUTY_OPERATIONS,
-        .leases = 1,
-        .locks = 1,
-        .watches = 1,
-        .allocate = heap_allocate,
-        .release = heap_release,
-    };
-    sim_tell_endpoints(sim, &options);
-    size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
-    void *memory = memset(aligned_alloc(64, bytes), 0, bytes);
-    client->deputy.engine = engine_create(memory, &options, client_clock(client));
-    client->deputy.port = sim_net_second_port(sim->net, client->endpoint);
-    sim_net_tell_resets(sim->net, client->deputy.port->endpoint, take_reset, client);
-    engine_appoint_deputy(client->engine, client->deputy.engine);
+    struct deputy *deputy = &client->deputy;
+    struct engine_options options = client_draw_options(sim);
+    options.timeout_ns = 2000 * SIM_MS;
+    options.operations = DEPUTY_OPERATIONS;
+    options.leases = options.locks = options.watches = 1;
+    deputy->port = sim_net_second_port(sim->net, client->endpoint);
+    deputy->engine = client_open_engine(client, &options, deputy->port, &deputy->owner);
+    engine_appoint_deputy(client->engine, deputy->engine);
     sim_trace(sim, "client %u opens its deputy", client->number);
 }
 
