@@ -13,7 +13,7 @@
 #include "private.h"
 
 #define COVER_RETRY_NS  (10 * MS_NS)  // if the deputy has no room, or does not exist
-#define COVER_ORPHAN_NS (250 * MS_NS) // between two questions about one orphan
+#define COVER_ORPHAN_NS (250 * MS_NS) // between two searches for one orphan
 #define COVER_OPEN_MAX  64u // with more open operations, the deputy keeps its room for renewals
 
 // ---------------------------------------------------------------- leases
@@ -135,33 +135,69 @@ static void cover_returns(struct engine_locks *locks, struct engine_requests *de
 // ---------------------------------------------------------------- orphans
 //
 // The orphan stays until the engine has settled it, and keeps new acquires of its names out. So the
-// deputy needs no fence: it asks for the holders again and again, and releases by token.
+// deputy needs no fence: it searches the holders again and again, and releases by token. A search
+// reads one page at a time. If the orphan moves to an earlier page, the next search finds it.
 
-static void cover_on_holders(void *context, const struct engine_result *holders) {
-    struct engine_locks *locks = context;
-    if (holders->status != WIRE_OK) return;
-    char name[WIRE_NAME_MAX];
-    struct engine_call call = {.op = WIRE_OP_RELEASE,
-                               .mode = holders->mode,
-                               .name = memcpy(name, holders->name, holders->name_length),
-                               .name_length = holders->name_length,
-                               .timeout_ns = locks->requests->options.timeout_ns};
-    EACH(engine_orphan, orphan, &locks->orphans, link) {
-        call.lease = orphan->lease;
-        call.token = orphan_find_token(orphan, holders);
-        if (call.token == 0) continue;
-        (void)request_create(locks->deputy, &call, true, NULL, NULL);
-        return;
-    }
+// The lock that the search has reached. Returns where the next one begins in `wanted`; 0: nowhere.
+static uint32_t cover_searched_name(const struct engine_orphan *orphan, struct engine_name *name) {
+    struct wanted_lock lock = {.name = orphan->name};
+    uint32_t next = orphan->cover_bytes;
+    if (orphan->wanted) (void)wanted_next(orphan->wanted, orphan->wanted_length, &next, &lock);
+    *name = lock.name;
+    return next < orphan->wanted_length ? next : 0;
 }
 
-static void cover_ask_holders(struct engine_locks *locks, const struct engine_name *name) {
-    const struct engine_call call = {.op = WIRE_OP_HOLDERS,
-                                     .mode = name->space,
-                                     .name = name->text,
-                                     .name_length = name->length,
-                                     .timeout_ns = locks->requests->options.timeout_ns};
-    (void)request_create(locks->deputy, &call, true, cover_on_holders, locks);
+static struct engine_call cover_call(const struct engine_orphan *orphan, uint16_t op,
+                                     const struct engine_name *name) {
+    return (struct engine_call){.op = op,
+                                .mode = name->space,
+                                .name = name->text,
+                                .name_length = name->length,
+                                .timeout_ns = orphan->locks->requests->options.timeout_ns};
+}
+
+// Holders are listed by falling tokens, so the orphan is not behind one from before its request.
+static bool cover_needs_next_page(const struct engine_orphan *orphan,
+                                  const struct engine_result *page) {
+    struct wire_claim last;
+    size_t count = page->value_length / sizeof last;
+    if (count == 0 || orphan->cover_skip + count >= page->total) return false;
+    memcpy(&last, (const uint8_t *)page->value + (count - 1) * sizeof last, sizeof last);
+    return last.token > orphan->before;
+}
+
+static void cover_ask_holders(struct engine_orphan *orphan);
+
+static void cover_on_holders(void *context, const struct engine_result *page) {
+    struct engine_orphan *orphan = context;
+    struct engine_locks *locks = orphan->locks;
+    if (orphan->link.list != &locks->orphans) return; // the engine has settled it meanwhile
+    struct engine_name name;
+    uint32_t next = cover_searched_name(orphan, &name);
+    if (!name_is(&name, name_view(page->mode, page->name, page->name_length))) return;
+    orphan->cover_ns = locks->requests->now_ns + COVER_ORPHAN_NS;
+    if (page->status != WIRE_OK) return;
+    struct engine_call release = cover_call(orphan, WIRE_OP_RELEASE, &name);
+    release.lease = orphan->lease;
+    release.token = orphan_find_token(orphan, page);
+    if (release.token == 0 && cover_needs_next_page(orphan, page)) {
+        orphan->cover_skip += page->value_length / (uint32_t)sizeof(struct wire_claim);
+    } else {
+        orphan->cover_skip = 0;
+        orphan->cover_bytes = next;
+    }
+    if (release.token != 0) (void)request_create(locks->deputy, &release, true, NULL, NULL);
+    if (orphan->cover_skip != 0 || orphan->cover_bytes != 0) cover_ask_holders(orphan);
+}
+
+static void cover_ask_holders(struct engine_orphan *orphan) {
+    struct engine_locks *locks = orphan->locks;
+    struct engine_name name;
+    (void)cover_searched_name(orphan, &name);
+    struct engine_call call = cover_call(orphan, WIRE_OP_HOLDERS, &name);
+    call.skip = orphan->cover_skip;
+    if (request_create(locks->deputy, &call, true, cover_on_holders, orphan))
+        orphan->cover_ns = time_add(locks->requests->now_ns, call.timeout_ns);
 }
 
 static void cover_orphans(struct engine_locks *locks, struct engine_requests *deputy) {
@@ -169,14 +205,8 @@ static void cover_orphans(struct engine_locks *locks, struct engine_requests *de
     locks->deputy = deputy;
     EACH(engine_orphan, orphan, &locks->orphans, link) {
         if (deputy->owned >= COVER_OPEN_MAX) return;
-        if (orphan->cover_ns > now_ns || lease_remaining_ns(locks, now_ns, orphan->lease) == 0)
-            continue;
-        orphan->cover_ns = now_ns + COVER_ORPHAN_NS;
-        if (!orphan->wanted) cover_ask_holders(locks, &orphan->name);
-        struct wanted_lock lock;
-        for (uint32_t at = 0;
-             orphan->wanted && wanted_next(orphan->wanted, orphan->wanted_length, &at, &lock);)
-            cover_ask_holders(locks, &lock.name);
+        if (orphan->cover_ns <= now_ns && lease_remaining_ns(locks, now_ns, orphan->lease) > 0)
+            cover_ask_holders(orphan);
     }
 }
 

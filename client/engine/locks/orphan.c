@@ -141,21 +141,10 @@ static bool find_claim(const struct engine_result *list, uint64_t lease, struct 
     return false;
 }
 
-static bool has_name(const struct engine_orphan *orphan, struct name_view name) {
-    if (!orphan->wanted) return name_is(&orphan->name, name);
-    struct wanted_lock lock;
-    for (uint32_t at = 0; wanted_next(orphan->wanted, orphan->wanted_length, &at, &lock);) {
-        if (name_is(&lock.name, name)) return true;
-    }
-    return false;
-}
-
 uint64_t orphan_find_token(const struct engine_orphan *orphan,
                            const struct engine_result *holders) {
     struct wire_claim found;
-    if (!has_name(orphan, name_view(holders->mode, holders->name, holders->name_length)) ||
-        !find_claim(holders, orphan->lease, &found))
-        return 0;
+    if (!find_claim(holders, orphan->lease, &found)) return 0;
     return found.session == orphan->session && found.token > orphan->before ? found.token : 0;
 }
 

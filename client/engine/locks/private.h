@@ -103,7 +103,7 @@ void claim_close_all(struct engine_locks *locks);
 void orphan_create(struct engine_locks *locks, struct engine_claim *claim,
                    const struct engine_result *end);
 void orphan_drop_all(struct engine_locks *locks);
-// The token that the orphan has got, by this answer to WIRE_OP_HOLDERS for any name. 0: none.
+// The token that the orphan has got, by this page of holders of one of its locks. 0: none.
 uint64_t orphan_find_token(const struct engine_orphan *orphan, const struct engine_result *holders);
 
 // ---- grant.c

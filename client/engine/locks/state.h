@@ -98,6 +98,8 @@ struct engine_orphan { // a claim that the cluster may have, although its acquir
     bool unlisted;           // the cluster has not listed all waiters or holders
     uint32_t searched_bytes; // of `wanted`
     uint32_t released_bytes; // of `wanted` too
+    uint32_t cover_bytes;    // of `wanted`, which the deputy has searched
+    uint32_t cover_skip;     // holders of the next lock that it has read
     uint64_t lease;
     uint64_t session;               // of the request
     uint64_t sequence;              // of the request. 0: the request was answered

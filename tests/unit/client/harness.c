@@ -80,6 +80,13 @@ struct engine_options harness_options(void) {
     return options;
 }
 
+struct engine *harness_create_engine(const struct engine_options *options, uint64_t now_ns) {
+    size_t bytes = ROUND_UP(engine_bytes(options), 64);
+    void *memory = aligned_alloc(64, bytes);
+    assert(memory);
+    return engine_create(memset(memory, 0, bytes), options, now_ns);
+}
+
 struct harness *harness_open_with(uint64_t seed, const struct engine_options *given) {
     struct engine_options options = *given;
     struct engine_options standard = harness_options();
@@ -89,11 +96,7 @@ struct harness *harness_open_with(uint64_t seed, const struct engine_options *gi
     harness->random = seed;
     harness->latency_ns = MS;
     options.seed = seed;
-    size_t bytes = engine_bytes(&options);
-    void *memory = aligned_alloc(64, bytes);
-    assert(memory);
-    memset(memory, 0, bytes);
-    harness->engine = engine_create(memory, &options, harness->now_ns);
+    harness->engine = harness_create_engine(&options, harness->now_ns);
     harness->fake.cluster = FAKE_CLUSTER;
     harness->fake.now_ns = harness->now_ns;
     fake_open(&harness->fake, 100);

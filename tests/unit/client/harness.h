@@ -48,6 +48,8 @@ struct harness *harness_open(uint64_t seed);
 // The same, with options that the test has changed.
 struct engine_options harness_options(void);
 struct harness *harness_open_with(uint64_t seed, const struct engine_options *options);
+// Without a cluster or a network. free() it.
+struct engine *harness_create_engine(const struct engine_options *options, uint64_t now_ns);
 void harness_stop_early_copies(struct harness *harness); // only their own timers repeat requests
 void harness_close(struct harness *harness);
 void harness_run(struct harness *harness, uint64_t for_ns);

@@ -14,8 +14,17 @@
 #define TTL_MS  3600000u
 #define CROWD   40u // more holders or waiters than one answer lists
 
+static uint32_t losses;
+
+static void count_losses(void *context, const struct engine_user *user, uint64_t hold,
+                         uint64_t token, enum wire_status_code reason) {
+    losses += reason != WIRE_WANTED;
+}
+
 static struct harness *open_harness(uint32_t operations) {
     struct engine_options options = harness_options();
+    losses = 0;
+    options.tell_user = count_losses;
     options.timeout_ns = TIMEOUT;
     options.operations = operations;
     options.locks = 64;
@@ -108,47 +117,63 @@ static uint64_t counted(const struct harness *h, enum engine_counter counter) {
     return engine_counter(h->engine, counter);
 }
 
+// Another engine runs in the harness from now on. Returns the former one, for switch_back().
+static struct engine *switch_engine(struct harness *h) {
+    static uint64_t nonce = 1000;
+    struct engine_options options = harness_options();
+    struct engine *former = h->engine;
+    options.seed = options.nonce = nonce++;
+    h->engine = harness_create_engine(&options, h->now_ns);
+    return former;
+}
+
+static void switch_back(struct harness *h, struct engine *former) {
+    free(h->engine);
+    h->engine = former;
+}
+
 // Nobody drives the engine for three TTLs, and its deputy runs in its place.
 static void work_and_expect(struct harness *h, uint64_t lease, bool is_lost) {
-    struct engine_options options = harness_options();
-    options.seed = options.nonce = 1000;
-    size_t bytes = (engine_bytes(&options) + 63) / 64 * 64;
-    struct engine *engine = h->engine;
-    h->engine = engine_create(memset(aligned_alloc(64, bytes), 0, bytes), &options, h->now_ns);
+    struct engine *engine = switch_engine(h);
     engine_appoint_deputy(engine, h->engine);
     for (uint32_t round = 0; round < 300; round++) {
         (void)engine_cover(engine, h->engine, h->now_ns);
         harness_run(h, SECOND / 10);
     }
     assert_true((engine_lease_remaining_ns(engine, h->now_ns, lease) == 0) == is_lost);
-    free(h->engine);
-    h->engine = engine;
+    switch_back(h, engine);
 }
 
 static void only_work(struct harness *h, uint64_t lease) {
     work_and_expect(h, lease, false);
 }
 
-// Returns the length of the answer.
-static uint32_t call_as_another(struct harness *h, struct engine_call call) {
+// The value of the result is gone.
+static struct engine_result call_as_another(struct harness *h, struct engine_call call) {
     struct outcome outcome = {0};
-    struct engine_options options = harness_options();
-    options.seed = options.nonce = 2000;
-    size_t bytes = (engine_bytes(&options) + 63) / 64 * 64;
-    struct engine *engine = h->engine; // it must not run, because it would clean up by itself
-    h->engine = engine_create(memset(aligned_alloc(64, bytes), 0, bytes), &options, h->now_ns);
+    struct engine *engine = switch_engine(h); // it must not run: it would clean up by itself
     struct engine_result result =
         finish(h, engine_start(h->engine, h->now_ns, &call, outcome_done, &outcome), &outcome);
     assert_int_equal(result.status, WIRE_OK);
-    free(h->engine);
-    h->engine = engine;
-    return result.value_length;
+    switch_back(h, engine);
+    return result;
 }
 
-static uint32_t count_holders(struct harness *h, const char *name) {
+static uint64_t count_holders(struct harness *h, const char *name) {
     const struct engine_call call = {
         .op = WIRE_OP_HOLDERS, .name = name, .name_length = (uint8_t)strlen(name)};
-    return call_as_another(h, call) / sizeof(struct wire_claim);
+    return call_as_another(h, call).total;
+}
+
+// Each has a lease of its own.
+static void add_readers(struct harness *h, const char *name, uint32_t count) {
+    struct engine *engine = switch_engine(h);
+    for (uint32_t i = 0; i < count; i++) {
+        struct engine_acquire_options want = lock(name, harness_must_grant(h), 0);
+        want.mode = WIRE_MODE_SHARED;
+        (void)hold(h, want);
+    }
+    switch_back(h, engine);
 }
 
 static void a_deputy_keeps_no_revoked_lease(void **state) {
@@ -170,6 +195,77 @@ static void a_deputy_releases_the_grants_of_orphans_and_no_others(void **state) 
     only_work(h, lease);
     assert_int_equal(count_holders(h, "a") + count_holders(h, "b") + count_holders(h, "c"), 0);
     assert_int_equal(count_holders(h, "known"), 1);
+    harness_close(h);
+}
+
+// New holders are listed first, so the orphan is on the second page.
+static void a_deputy_finds_an_orphan_in_a_crowd(void **state) {
+    struct harness *h = open_harness(4);
+    struct engine_acquire_options want = lock("a", harness_keep(h, 10000), 0);
+    want.mode = WIRE_MODE_SHARED;
+    acquire_unheard(h, want);
+    add_readers(h, "a", CROWD);
+    assert_int_equal(count_holders(h, "a"), CROWD + 1);
+    only_work(h, want.lease);
+    assert_int_equal(count_holders(h, "a"), CROWD);
+    harness_close(h);
+}
+
+static void refuse_later_pages(struct harness *h, uint32_t node,
+                               const struct wire_request *request) {
+    if (request->op == WIRE_OP_HOLDERS) assert_int_equal(request->skip, 0);
+}
+
+static void a_deputy_reads_no_page_of_older_holders(void **state) {
+    struct harness *h = open_harness(4);
+    add_readers(h, "a", CROWD);
+    struct engine_acquire_options want = lock("a", harness_keep(h, 10000), 0);
+    want.mode = WIRE_MODE_SHARED;
+    acquire_delayed(h, want);
+    h->watch = refuse_later_pages;
+    only_work(h, want.lease);
+    assert_true(h->fake.by_op[WIRE_OP_HOLDERS] > 0);
+    harness_close(h);
+}
+
+// The engine is not driven after the forced release, so only its deputy finds out.
+static uint64_t hold_and_lose_at_work(struct harness *h, struct engine_acquire_options want) {
+    struct engine_result result = acquire(h, want);
+    assert_int_equal(result.status, WIRE_OK);
+    h->fake.mute_events = true;
+    fake_force(&h->fake, want.name);
+    only_work(h, want.lease);
+    engine_tell_losses(h->engine, h->now_ns, false);
+    assert_int_equal(losses, 1);
+    return result.hold;
+}
+
+// Neither release waits for the cluster: the first has no callback, and the second lock is kept.
+static void the_release_of_a_hold_that_the_deputy_has_seen_lost_fails(void **state) {
+    for (int keeps = 0; keeps < 2; keeps++) {
+        struct harness *h = open_harness(4);
+        struct engine_acquire_options want = lock("a", harness_keep(h, 10000), 0);
+        want.user = &(struct engine_user){};
+        want.keep_ns = keeps ? UINT64_MAX : 0;
+        uint64_t lost = hold_and_lose_at_work(h, want);
+        struct outcome outcome = {0};
+        uint16_t status =
+            engine_hold_release(h->engine, h->now_ns, lost, keeps ? outcome_done : NULL, &outcome);
+        assert_int_equal(keeps ? finish(h, status, &outcome).status : status, WIRE_NOT_HOLDER);
+        harness_close(h);
+    }
+}
+
+static void ignore_wanted(void *context, const struct conclave_grant *grant) {}
+
+// Another thread of the program asks for the lock before the engine has dropped the grant.
+static void a_waiter_does_not_repeat_the_notice_of_a_loss(void **state) {
+    struct harness *h = open_harness(4);
+    struct engine_acquire_options want = lock("a", harness_keep(h, 10000), WIRE_WAIT_FOREVER);
+    want.user = &(struct engine_user){.on_wanted = ignore_wanted};
+    (void)hold_and_lose_at_work(h, want);
+    assert_int_equal(acquire(h, want).status, WIRE_OK);
+    assert_int_equal(losses, 1);
     harness_close(h);
 }
 
@@ -577,6 +673,10 @@ SUITE(client_orphans) {
         cmocka_unit_test(a_deputy_releases_the_grants_of_orphans_and_no_others),
         cmocka_unit_test(a_deputy_keeps_no_revoked_lease),
         cmocka_unit_test(a_deputy_repeats_a_lost_return),
+        cmocka_unit_test(a_deputy_finds_an_orphan_in_a_crowd),
+        cmocka_unit_test(a_deputy_reads_no_page_of_older_holders),
+        cmocka_unit_test(the_release_of_a_hold_that_the_deputy_has_seen_lost_fails),
+        cmocka_unit_test(a_waiter_does_not_repeat_the_notice_of_a_loss),
         cmocka_unit_test(what_the_caller_gives_up_is_not_kept),
         cmocka_unit_test(a_child_process_leaves_orphans_to_its_parent),
     };

@@ -188,13 +188,11 @@ static void clones_that_only_work_are_found_out(void **state) {
         struct harness *h = harness_open_with(86, &options);
         uint64_t lease = keep(h), random = 1;
         struct engine *engine = h->engine, *deputies[2];
-        size_t bytes = engine_bytes(&options);
         options.draw_random = draw_any;
         options.context = &random;
         for (uint32_t i = 0; i < clones; i++) {
             options.seed = options.nonce = 1000 + i;
-            void *memory = memset(aligned_alloc(64, (bytes + 63) / 64 * 64), 0, bytes);
-            deputies[i] = engine_create(memory, &options, h->now_ns);
+            deputies[i] = harness_create_engine(&options, h->now_ns);
             engine_appoint_deputy(engine, deputies[i]);
         }
         for (uint32_t second = 0; second < 200; second++) {
