@@ -27,6 +27,7 @@ static bool call_gives_back(uint16_t op) {
 bool abandoned_holds_back(struct engine_requests *requests, struct engine_request *request) {
     if (!call_changes_data(request->wire.op) && !call_gives_back(request->wire.op)) return false;
     list_append(&requests->abandoned.waiting, &request->queue);
+    requests_wake_at(requests, requests->now_ns); // abandoned_start_skips() may have run already
     return true;
 }
 

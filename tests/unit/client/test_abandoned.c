@@ -326,6 +326,26 @@ static void a_change_that_waits_for_a_cache_does_not_block_its_release(void **st
     assert_true(end.when_ns - began_ns < 100 * MS && blocked.result.status == WIRE_UNKNOWN);
 }
 
+// The engine sends this return by itself, and no timer of another request is about to wake it.
+static void the_return_of_a_lock_hurries_the_skip_at_once(void **state) {
+    struct outcome first, acquire, blocked;
+    uint64_t lease = harness_keep(h, 60000);
+    start_acquire("a", lease, &(struct engine_user){}, &acquire);
+    assert_int_equal(await(&acquire), WIRE_OK);
+    start((struct engine_call){WIRE_OP_DELETE, .name = "c", .name_length = 1}, &blocked);
+    harness_run(h, 10 * MS);
+    send_old_in_vain(&first);
+    engine_give_up_call(h->engine, &first);
+    harness_run(h, 500 * MS);
+    uint64_t began_ns = h->now_ns;
+    assert_int_equal(engine_hold_release(h->engine, began_ns, acquire.result.hold, NULL, NULL),
+                     WIRE_OK);
+    assert_int_equal(await(&blocked), WIRE_UNKNOWN);
+    assert_in_range(blocked.when_ns - began_ns, 0, MS / 10);
+    harness_run(h, 5 * MS);
+    assert_int_equal(fake_holder(&h->fake, "a"), 0);
+}
+
 // The skip for a high number is sent again in the next session, where it skips nothing.
 static void a_skip_counts_only_for_its_own_session(void **state) {
     struct outcome first, second;
@@ -389,6 +409,7 @@ SUITE(client_abandoned) {
         TEST(nothing_is_given_back_before_the_skip),
         TEST(a_release_that_nobody_waits_for_outlasts_a_refused_skip),
         TEST(a_change_that_waits_for_a_cache_does_not_block_its_release),
+        TEST(the_return_of_a_lock_hurries_the_skip_at_once),
         TEST(a_skip_counts_only_for_its_own_session),
         TEST(a_lost_session_needs_no_skip),
         TEST(a_refused_client_learns_that_at_once),
