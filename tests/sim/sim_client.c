@@ -242,6 +242,7 @@ void client_send(struct client *client, const struct engine_datagram *datagram) 
     struct sim *sim = client->sim;
     recorder_sent(&sim->recorder, (uint8_t)client->number, sim->now_ns, datagram->bytes);
     abandoned_check_frame(client, datagram->bytes);
+    notices_note_sent(client, datagram->bytes);
     sim_net_send(sim->net, client->endpoint, datagram->endpoint, datagram->bytes, datagram->length);
 }
 
@@ -265,7 +266,7 @@ static void step_client(struct client *client) {
         if (client->deaf) kept_lose_wanted(bytes, length);
         uint64_t before = engine_counter(client->engine, ENGINE_COUNT_WANTED);
         engine_receive(client->engine, client_clock(client), from, bytes, length);
-        notices_note_frame(client, from);
+        notices_note_frame(client, from, bytes, length);
         uint64_t wanted = engine_counter(client->engine, ENGINE_COUNT_WANTED) - before;
         if (wanted > 0 && wire_check(bytes, length) == WIRE_VALID)
             kept_note_wanted(client, bytes, wanted);

@@ -35,15 +35,23 @@ struct call {
     uint32_t name; // of a target
 };
 
-struct renewal { // the newest answer that has extended a lease
-    uint64_t deadline_ns, at_ns;
+struct lease_answer { // of one node, which has granted or renewed a lease
+    uint64_t lease, at_ns;
     uint64_t node, channel; // from which it came
 };
 
-struct loss {              // of a grant, which its holder has yet to hear of: sim_notices.c
-    uint64_t token, at_ns; // token 0: none
-    const struct sim_machine *leader;
-    struct renewal renewal;
+struct renewal { // the newest one of a lease
+    uint64_t deadline_ns;
+    uint64_t session, sequence;                    // of its request
+    struct lease_answer answers[SIM_MACHINES_MAX]; // by machine
+};
+
+struct loss {            // of a grant, which its holder has yet to hear of: sim_notices.c
+    uint64_t token;      // 0: none
+    struct loss_sender { // a correct node that has applied the loss, and serves
+        uint64_t at_ns;  // 0: this machine is none
+        struct lease_answer answer;
+    } senders[SIM_MACHINES_MAX];
 };
 
 struct lease {
@@ -207,7 +215,7 @@ uint64_t client_clock(struct client *client);
 uint64_t client_when(const struct client *client, uint64_t clock_ns); // in the world's time
 // Draws the seed and the nonce, and adds the nodes and the heap. The caller sets the limits.
 struct engine_options client_draw_options(struct sim *sim);
-// The engine hears of the resets at this port for as long as `owner` lives. free() it.
+// The engine hears of the resets at this port until `owner` is reused. free() it.
 struct engine *client_open_engine(struct client *client, const struct engine_options *options,
                                   const struct port *port, struct engine_owner *owner);
 struct key_task *client_key_task(const struct client *client, size_t number);
@@ -264,9 +272,11 @@ uint64_t deputy_wakes(const struct client *client);
 void deputy_end(struct client *client);
 
 // sim_notices.c
-void notices_observe(struct sim_workload *workload);           // NULL: no longer
-void notices_note_frame(struct client *client, uint64_t from); // after the engine has taken it
-void notices_check(struct client *client);                     // before the client does anything
+void notices_observe(struct sim_workload *workload); // NULL: no longer
+void notices_note_sent(struct client *client, const void *frame);
+// After the engine has taken the frame.
+void notices_note_frame(struct client *client, uint64_t from, const void *frame, uint32_t length);
+void notices_check(struct client *client); // before the client does anything
 
 // sim_told.c
 void told_begin(struct key_call *call, const struct engine_transaction *transaction);

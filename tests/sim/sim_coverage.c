@@ -80,7 +80,7 @@ bool sim_report_coverage(const struct sim_options *options, const struct sim_tot
     uint32_t all = usual && totals->runs >= ENOUGH_RUNS ? UINT32_MAX : 0;
     uint32_t missing = print_counts("access", access_names, s->access, SIM_ACCESS_COUNTS, all);
     missing += print_counts("keys", key_names, s->keys, SIM_KEY_COUNTS, options->bft ? 0 : all);
-    missing += print_counts("delays", delay_names, s->delays, SIM_DELAYS, options->bft ? 0 : all);
+    missing += print_counts("delays", delay_names, s->delays, SIM_DELAYS, all);
     missing += print_counts("path", act_names, s->path_acts, SIM_PATH_ACTS, all);
     missing +=
         print_counts("  took", kind_names, s->path_taken, SIM_SEALED_KINDS, all & USUAL_KINDS);

@@ -104,7 +104,7 @@ void sim_dialer_pass_hour(struct sim_dialer *own) {
 
 static void pass_time(struct sim_dialer *own) {
     const struct sim *sim = own->seal->sim;
-    if (own->skipped_s != own->seal->skipped_s && sim->bft == NULL) sim_dialer_pass_hour(own);
+    if (own->skipped_s != own->seal->skipped_s) sim_dialer_pass_hour(own);
     own->skipped_s = own->seal->skipped_s;
     if (sim_channels_age_fast(sim)) age_channels(own, (60 + sim->options.seed % 101) * SIM_MS);
 }

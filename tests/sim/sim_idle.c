@@ -26,14 +26,11 @@ static bool is_unbroken(const struct idle_watch *watch, const struct sim_machine
            node_machine(machine->node)->cluster.cluster_uid == watch->cluster_uid;
 }
 
-void sim_idle_ask(struct sim_idle *idle, struct sim *sim, uint64_t endpoint) {
-    if (sim->bft != NULL || sim->now_ns < idle->next_ns) return;
-    idle->next_ns = sim->now_ns + PACE_NS;
-    uint32_t at = (uint32_t)sim_draw(sim, sim->node_count),
-             which = sim->options.seed % IDLE_WATCHES;
+static void ask_node(struct sim_idle *idle, struct sim *sim, uint64_t endpoint, uint32_t at) {
+    uint32_t which = sim->options.seed % IDLE_WATCHES;
     const struct sim_machine *machine = &sim->machines[at];
     struct idle_watch *watch = &idle->watches[at];
-    if (machine->node == NULL) return;
+    if (machine->node == NULL || sim_lies(sim, machine)) return;
     const struct machine *state = node_machine(machine->node);
     if (!is_unbroken(watch, machine))
         *watch =
@@ -42,6 +39,7 @@ void sim_idle_ask(struct sim_idle *idle, struct sim *sim, uint64_t endpoint) {
     struct wire_writer writer;
     uint8_t length = (uint8_t)strlen(subjects[which].name);
     wire_begin(&writer, bytes, sizeof bytes, SIM_CLUSTER, sim->group, 0);
+    ((struct wire_frame *)writer.data)->flags = sim->bft != NULL ? WIRE_FRAME_TO_ALL : 0;
     struct wire_request *request =
         wire_add(&writer, WIRE_REQUEST, 0, (uint32_t)sizeof *request + length);
     request->op = WIRE_OP_WATCH;
@@ -51,6 +49,16 @@ void sim_idle_ask(struct sim_idle *idle, struct sim *sim, uint64_t endpoint) {
     request->name_length = length;
     memcpy(request + 1, subjects[which].name, length);
     sim_net_send(sim->net, endpoint, machine->endpoint, bytes, wire_finish(&writer));
+}
+
+// The reader is rarely awake in the Byzantine mode, so it asks all correct nodes at once.
+void sim_idle_ask(struct sim_idle *idle, struct sim *sim, uint64_t endpoint) {
+    if (sim->now_ns < idle->next_ns) return;
+    idle->next_ns = sim->now_ns + PACE_NS;
+    if (sim->bft == NULL)
+        ask_node(idle, sim, endpoint, (uint32_t)sim_draw(sim, sim->node_count));
+    else if (sim->options.script == NULL) // a script decides what its nodes get
+        for (uint32_t at = 0; at < sim->node_count; at++) ask_node(idle, sim, endpoint, at);
 }
 
 void sim_idle_check(struct sim_idle *idle, struct sim *sim, uint64_t from,

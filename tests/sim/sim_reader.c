@@ -94,6 +94,7 @@ static void on_reply(struct sim_reader *reader, uint64_t from, const struct wire
     struct sim *sim = reader->sim;
     uint32_t at = reply->sequence % READER_OPEN;
     if (reply->op == WIRE_OP_WATCH) sim_idle_check(&reader->idle, sim, from, reply);
+    if (sim->bft != NULL) return; // one node's word proves nothing
     if (reply->status == WIRE_BUSY) sim->stats.busy++;
     if (reply->status != WIRE_OK || reader->asked[at].sequence != reply->sequence) return;
     sim->stats.reads++;
@@ -120,8 +121,7 @@ uint64_t sim_reader_step(struct sim_reader *reader) {
         const struct wire_head *head;
         uint32_t offset = 0;
         if (wire_check(bytes, length) != WIRE_VALID) continue; // damaged by the network
-        if (sim->bft != NULL) continue;                        // one node's word proves nothing
-        recorder_received(&sim->recorder, 0, sim->now_ns, bytes, length);
+        if (sim->bft == NULL) recorder_received(&sim->recorder, 0, sim->now_ns, bytes, length);
         while ((head = wire_next(bytes, &offset)) != NULL)
             if (head->type == WIRE_REPLY) on_reply(reader, from, (const struct wire_reply *)head);
     }

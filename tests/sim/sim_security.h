@@ -79,8 +79,7 @@ void sim_handshaker_destroy(struct sim_handshaker *handshaker); // may be NULL
 
 // In these runs, the hour of a client's channel passes in a fraction of a second.
 static inline bool sim_channels_age_fast(const struct sim *sim) {
-    return sim->seal != NULL && sim->bft == NULL && sim->workload != NULL &&
-           sim->options.seed % 3 == 0;
+    return sim->seal != NULL && sim->workload != NULL && sim->options.seed % 3 == 0;
 }
 void sim_dialer_pass_hour(struct sim_dialer *dialer);              // for its present channels
 uint64_t sim_dialer_last_channel(const struct sim_dialer *dialer); // on which a frame has arrived
