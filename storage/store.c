@@ -227,10 +227,12 @@ bool store_wal_full(const struct store *store) {
 
 uint32_t store_wal_used_percent(const struct store *store) {
     if (store->options.memory) return 0;
-    uint64_t used = store->wal.offset;
+    uint64_t earlier = 0;
     for (uint32_t i = 0; i < store->options.segment_count; i++)
         if (i != store->wal.current && !wal_segment_free(store, i))
-            used += store->options.segment_bytes;
+            earlier += store->options.segment_bytes;
+    if (earlier == 0) return 0;
+    uint64_t used = earlier + store->wal.offset;
     uint64_t room = (uint64_t)store->options.segment_bytes * store->options.segment_count;
     uint64_t percent = used * 100 / (room - wal_reserve(store));
     return percent < 100 ? (uint32_t)percent : 100;

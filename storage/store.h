@@ -253,7 +253,8 @@ int32_t store_error(const struct store *store); // the errno of its first failur
 // For tests, on the thread that owns the store: what is wrong with its state, or NULL.
 const char *store_check(const struct store *store);
 bool store_wal_full(const struct store *store);
-// The part of the log's segments in use, 0 to 100. Snapshots free segments.
+// The part of the log's segments in use, 0 to 100. Snapshots free all segments but the current one.
+// While only that one is in use, the result is 0, so that nobody takes snapshots in vain.
 uint32_t store_wal_used_percent(const struct store *store);
 
 // Allocates this much space for each of the two snapshot files. Blocks, but any one thread may call it

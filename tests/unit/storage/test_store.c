@@ -262,6 +262,20 @@ static void test_full_ring_says_so_and_recovers(void **state) {
     end();
 }
 
+static void test_the_log_asks_only_for_snapshots_that_free_a_segment(void **state) {
+    (void)state;
+    begin(4);
+    while (store_counter(f.store, STORE_COUNT_SEGMENT_ROLLS) == 0) {
+        assert_int_equal(store_wal_used_percent(f.store), 0);
+        append(0, 20);
+        settle();
+    }
+    assert_true(store_wal_used_percent(f.store) > 30);
+    take_snapshot();
+    assert_int_equal(store_wal_used_percent(f.store), 0);
+    end();
+}
+
 // The entries after a snapshot are needed, in whichever segment they are. The store reports a full
 // ring instead of overwriting them.
 static void test_a_snapshot_frees_only_what_it_covers(void **state) {
@@ -444,6 +458,7 @@ int main(void) {
         cmocka_unit_test(test_crashes_lose_nothing_acknowledged),
         cmocka_unit_test(test_log_runs_for_ever_in_its_ring),
         cmocka_unit_test(test_full_ring_says_so_and_recovers),
+        cmocka_unit_test(test_the_log_asks_only_for_snapshots_that_free_a_segment),
         cmocka_unit_test(test_a_snapshot_frees_only_what_it_covers),
         cmocka_unit_test(test_a_full_ring_takes_what_is_urgent),
         cmocka_unit_test(test_any_damaged_byte_is_seen),
