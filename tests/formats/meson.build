@@ -3,7 +3,7 @@ formats = ['1', '2', '3', '4', '5', '6', '7', '8', '9', '10', '11', '12', '13']
 foreach format : formats
   test('format_' + format, find_program('opens.sh'), args: [meson.project_build_root(), format],
     depends: [conclaved, conclave_cli], timeout: 600,
-    suite: ['upgrade'] + (format in [formats[-2], formats[-1]] ? [] : ['ci']),
+    suite: ['upgrade'] + (format == formats[-1] ? [] : ['ci']),
     priority: format.to_int() < 5 ? 4 : 10)
 endforeach
 foreach format : ['11', '12', '13']

@@ -26,7 +26,7 @@ test('sim', sim, env: unfilled, args: ['--seeds', first.to_string()], suite: 'si
 test('sim_more', sim, env: unfilled, args: ['--seeds', (last - first).to_string(), '--from', (first + 1).to_string()],
   suite: ['sim', 'ci'], timeout: 480, priority: 40)
 # Each scenario reproduces the situation of a published bug (scenario.h).
-test('scenarios', sim, env: unfilled, args: '--scenarios', suite: 'sim', timeout: 240, priority: 20)
+test('scenarios', sim, env: unfilled, args: '--scenarios', suite: ['sim', 'ci'], timeout: 240, priority: 20)
 # The same seed must give the same run.
 test('sim_twice', sim, args: ['--twice', '--seeds', '15', '--from', '5000'], suite: ['sim', 'ci'], timeout: 120, priority: 10)
 # A stage that is polled before its wake-up time must do nothing, so the runs stay the same.

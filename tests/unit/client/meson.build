@@ -84,7 +84,6 @@ test('client_clocks', executable('test_client_clocks', 'test_clocks.c', 'live.c'
 test('client_pause', executable('test_client_pause', 'test_pause.c', 'live.c', '../../../cli/base/loop.c',
     include_directories: [inc_wire, inc_cli], dependencies: [client_dep, cmocka, threads]),
   suite: ['unit', 'ci'], timeout: 60, args: conclave_cli, depends: conclaved)
-test('client_dpdk', executable('test_client_dpdk', 'test_dpdk.c', 'live.c', '../port/ring_devices.c',
-    include_directories: include_directories('../port'),
-    dependencies: [client_dpdk_dep, cmocka, threads, cc.find_library('rte_net_ring')]),
+test('client_dpdk', executable('test_client_dpdk', 'test_dpdk.c', 'live.c',
+    dependencies: [client_dpdk_dep, ring_devices_dep]),
   suite: 'unit', timeout: 60, args: conclave_cli)

@@ -11,6 +11,6 @@ endforeach
 program = executable('unit_machine', sources,
   dependencies: [suite_dep, machine_dep, model_dep])
 foreach name : names
-  test('machine_' + name, program, args: 'machine_' + name, suite: 'unit', timeout: 120,
+  test('machine_' + name, program, args: 'machine_' + name, suite: ['unit', name == 'random' ? 'ci' : []], timeout: 120,
     priority: name in ['random', 'restore'] ? 10 : 0)
 endforeach

@@ -17,14 +17,18 @@ foreach name, flags : {'vma': [], 'xlio': [], 'renamed_vma': ['-DAPI_FD=-1'], 'r
     env: {'LD_PRELOAD': imitation.full_path(), 'ASAN_OPTIONS': 'verify_asan_link_order=0'})
 endforeach
 
+ring_deps = [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]
+ring_devices_dep = declare_dependency(dependencies: ring_deps, include_directories: include_directories('.'),
+  link_with: static_library('ring_devices', 'ring_devices.c', dependencies: ring_deps))
+
 names = ['net_frame', 'net_neighbours', 'port_dpdk', 'port_links', 'port_groups', 'net_links', 'net_managed',
   'port_watch', 'send_queue']
-sources = ['ring_devices.c']
+sources = []
 foreach name : names
   sources += 'test_' + name + '.c'
 endforeach
 program = executable('unit_port', sources,
-  dependencies: [suite_dep, port_dpdk_dep, threads, cc.find_library('rte_net_ring')])
+  dependencies: [suite_dep, ring_devices_dep])
 foreach name : names
   test(name, program, args: name, suite: 'unit', timeout: 120)
 endforeach
@@ -34,8 +38,8 @@ foreach name : ['rte_eth_stats_get', 'rte_eth_rx_queue_setup', 'rte_flow_create'
   'rte_eth_dev_set_mc_addr_list']
   wraps += '-Wl,--wrap=' + name
 endforeach
-program = executable('test_port_driver', 'test_port_driver.c', 'ring_devices.c', link_args: wraps,
-  dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')])
+program = executable('test_port_driver', 'test_port_driver.c', link_args: wraps,
+  dependencies: ring_devices_dep)
 foreach ending : ['hangs', 'fails', 'closes']
   test('port_driver_' + ending, program, args: ending, suite: 'unit', timeout: 120)
 endforeach
@@ -43,12 +47,12 @@ wraps = []
 foreach name : ['eth_dev_info_get', 'eth_dev_close', 'flow_create', 'flow_destroy', 'dev_remove', 'dev_probe']
   wraps += '-Wl,--wrap=rte_' + name
 endforeach
-test('port_members', executable('test_port_members', 'test_port_members.c', 'ring_devices.c', link_args: wraps,
-    dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
+test('port_members', executable('test_port_members', 'test_port_members.c', link_args: wraps,
+    dependencies: ring_devices_dep),
   suite: 'unit', timeout: 120)
-test('port_twins', executable('test_port_twins', 'test_port_twins.c', 'ring_devices.c',
+test('port_twins', executable('test_port_twins', 'test_port_twins.c',
     link_args: '-Wl,--wrap=rte_eth_dev_info_get',
-    dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
+    dependencies: ring_devices_dep),
   suite: 'unit', timeout: 120)
 
 wraps = []
@@ -78,7 +82,7 @@ foreach name : ['dev_info_get', 'dev_configure', 'dev_close', 'link_get_nowait',
   wraps += '-Wl,--wrap=rte_eth_' + name
 endforeach
 foreach name : ['port_cards', 'port_host']
-  test(name, executable('test_' + name, 'test_' + name + '.c', 'fake_driver.c', 'ring_devices.c', link_args: wraps,
-      dependencies: [cmocka, port_dpdk_dep, threads, cc.find_library('rte_net_ring')]),
+  test(name, executable('test_' + name, 'test_' + name + '.c', 'fake_driver.c', link_args: wraps,
+      dependencies: ring_devices_dep),
     suite: 'unit', timeout: 120)
 endforeach
