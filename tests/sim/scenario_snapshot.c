@@ -277,10 +277,12 @@ void play_backup_fills_disk(struct scenario *s) {
     }
     scenario_elect(s, 1);
     put_large_keys(s, c);
-    for (uint32_t i = 0; i < 1000 && scenario_counter(s, 1, "snapshots_failed") == 0; i++)
+    uint64_t before = 0;
+    for (uint32_t i = 0; i < 1000 && scenario_counter(s, 1, "snapshots_failed") == 0; i++) {
+        before = scenario_snapshot(s, 1);
         write_during_backup(s, c);
+    }
     GIVEN(s, scenario_counter(s, 1, "snapshots_failed") > 0);
-    uint64_t before = scenario_snapshot(s, 1);
     for (uint32_t i = 0; i < 10; i++) write_during_backup(s, c);
     MUST(s, scenario_snapshot(s, 1) > before && scenario_counter(s, 1, "snapshots_failed") == 1,
          "node 1 does not go on in its other file at once");
