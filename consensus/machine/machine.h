@@ -206,9 +206,9 @@ enum machine_fault machine_fault(const struct machine *machine);
 //
 // *Work* counts the objects that entries and listings visit. A unit takes up to a microsecond.
 uint64_t machine_work(const struct machine *machine); // so far. It only rises
-// From now on, an entry stops when it has done this much work, and its reply is `unfinished`. These
-// steps cannot stop, and may go beyond that: collecting and planning a commit, asking all caches of
-// one key, searching the sessions, and OPEN_LOCKS.
+// From now on, an entry stops when it has done this much work, and its reply is `unfinished`. Its
+// last step may go beyond that. docs/reference/limits.md has the longest steps, such as the search
+// for the session that has been idle longest.
 void machine_set_slice(struct machine *machine, uint32_t work);
 // Runs the next slice, and returns the command. The machine has its own copy of the entry. After
 // the last slice, the rest of a pack follows with machine_apply_packed().

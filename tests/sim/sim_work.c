@@ -7,7 +7,7 @@
 #include "machine/state/state.h"
 #include "sim_internal.h"
 
-// For the last step of a slice, which cannot stop. A commit may add what its plan takes.
+// For the last step of a slice, which cannot stop.
 #define STEP_WORK 64u
 
 static struct sim *polled; // NULL: no node is running, and the simulator may look at any state
@@ -39,8 +39,7 @@ uint32_t sim_poll_consensus(struct sim *sim, struct sim_machine *machine, uint64
     if (machine_applied(state) >= applied && applied != 0) // otherwise a restore has begun
         cost = max_u64(cost, gone(before.keys, after.keys) + gone(before.claims, after.claims));
     // The entry that begins just before the end of the round's slice has a slice of its own.
-    uint64_t bound = 2 * (sim->options.slice_work ?: NODE_SLICE_WORK) + STEP_WORK +
-                     state->commit->running.count / 2;
+    uint64_t bound = 2 * (sim->options.slice_work ?: NODE_SLICE_WORK) + STEP_WORK;
     if (cost > bound)
         sim_broken(sim, "a round of node %u costs %lu, and its bound is %lu", machine->id,
                    (unsigned long)cost, (unsigned long)bound);

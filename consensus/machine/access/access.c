@@ -258,11 +258,11 @@ static uint32_t shortest_prefix(const struct machine *m, uint32_t stamp, uint32_
 }
 
 // Several rules may cover a range together. So this goes from the end of one rule's names to the next rule.
-static uint16_t missing_for_range(const struct machine *m, uint32_t stamp, uint16_t needed,
+static uint16_t missing_for_range(struct machine *m, uint32_t stamp, uint16_t needed,
                                   struct prefix from, struct prefix to) {
     uint8_t bytes[WIRE_NAME_MAX] = {0};
     struct prefix next = {memcpy(bytes, from.bytes, from.length), max_u32(from.length, 1)};
-    while (to.length == 0 || is_before(next, to)) {
+    for (; to.length == 0 || is_before(next, to); m->work++) {
         next.length = shortest_prefix(m, stamp, needed, next);
         if (next.length == UINT32_MAX) return needed;
         while (next.length > 0 && bytes[next.length - 1] == UINT8_MAX) next.length--;
@@ -272,7 +272,7 @@ static uint16_t missing_for_range(const struct machine *m, uint32_t stamp, uint1
     return 0;
 }
 
-uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
+uint16_t access_check_step(struct machine *m, uint32_t stamp, const struct wire_step *step,
                            const struct key *key) {
     if (!is_limited(stamp)) return 0;
     struct prefix name = {(const uint8_t *)(step + 1), step->name_length};

@@ -14,8 +14,9 @@
 
 // principal.c
 // Calls `end_sessions` for a removed identity before it gives its number to another principal.
-typedef void end_sessions_fn(struct machine *m, uint32_t owner);
-void principal_change(struct machine *m, const struct wire_request *request,
+// Both are false if the slice has ended, and the next one calls them again.
+typedef bool end_sessions_fn(struct machine *m, uint32_t owner);
+bool principal_change(struct machine *m, const struct wire_request *request,
                       struct machine_reply *reply, end_sessions_fn *end_sessions);
 query_fn principal_list;
 // The owner number of an identity, even of a removed one. 0: there is none.
@@ -109,8 +110,8 @@ uint32_t principal_role_level(const uint8_t *rules, uint32_t length);
 
 query_fn access_read_rights;
 // 0 if a valid stamp may take this step of a commit, else the detail of WIRE_DENIED.
-// `key` is the one that the step would replace or delete, or NULL.
-uint16_t access_check_step(const struct machine *m, uint32_t stamp, const struct wire_step *step,
+// `key` is the one that the step would replace or delete, or NULL. It changes only m->work.
+uint16_t access_check_step(struct machine *m, uint32_t stamp, const struct wire_step *step,
                            const struct key *key);
 
 // 0, or the detail of WIRE_DENIED, for a valid stamp that is not an administrator's.

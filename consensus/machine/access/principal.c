@@ -104,15 +104,12 @@ static bool can_be_forgotten(const struct machine *m, const struct owner *owner)
 }
 
 // The lowest free number, or else that of a removed identity. 0: there is none.
-static uint32_t take_number(struct machine *m, end_sessions_fn *end_sessions) {
+static uint32_t choose_number(const struct machine *m) {
     uint32_t end = WIRE_OWNER_FIRST + m->pools[TABLE_PRINCIPAL].limit, removed = 0;
     for (uint32_t number = WIRE_OWNER_FIRST; number < end; number++) {
         if (m->owners[number].slot == 0) return number;
         if (removed == 0 && can_be_forgotten(m, &m->owners[number])) removed = number;
     }
-    if (removed == 0) return 0;
-    end_sessions(m, removed);
-    principal_destroy(m, m->owners[removed].slot);
     return removed;
 }
 
@@ -121,11 +118,10 @@ static uint32_t new_stamp(const struct machine *m, uint32_t number) {
     return (uint32_t)m->number << WIRE_OWNER_BITS | number;
 }
 
-// An identity begins as a removed one. Returns the slot, or 0 if there is no room.
+// An identity begins as a removed one. Returns the slot.
 static uint32_t principal_create(struct machine *m, bool role, const struct wire_request *request,
-                                 end_sessions_fn *end_sessions) {
-    uint32_t number = take_number(m, end_sessions);
-    if (number == 0) return 0;
+                                 uint32_t number) {
+    if (m->owners[number].slot != 0) principal_destroy(m, m->owners[number].slot);
     uint32_t slot = pool_take(&m->pools[TABLE_PRINCIPAL]);
     struct principal *one = pool_at(&m->pools[TABLE_PRINCIPAL], slot);
     *one = (struct principal){.stamp = new_stamp(m, number),
@@ -180,13 +176,15 @@ void principal_renew_stamp(struct machine *m, const char *name, uint32_t length)
     derive_owner(m, slot);
 }
 
-void principal_change(struct machine *m, const struct wire_request *request,
+bool principal_change(struct machine *m, const struct wire_request *request,
                       struct machine_reply *reply, end_sessions_fn *end_sessions) {
     bool role = request->mode == WIRE_ACCESS_ROLE || request->mode == WIRE_ACCESS_REMOVE_ROLE;
     bool removes =
         request->mode == WIRE_ACCESS_REMOVE_ROLE || request->mode == WIRE_ACCESS_REMOVE_IDENTITY;
     uint32_t had = principal_find(m, role, wire_request_name(request), request->name_length);
-    uint32_t slot = had == 0 && !removes ? principal_create(m, role, request, end_sessions) : had;
+    uint32_t number = had == 0 && !removes ? choose_number(m) : 0;
+    if (number != 0 && m->owners[number].slot != 0 && !end_sessions(m, number)) return false;
+    uint32_t slot = number != 0 ? principal_create(m, role, request, number) : had;
     m->revocations_seen += request->mode == WIRE_ACCESS_REVOKE;
     if (removes && (slot == 0 || principal_at(m, slot)->kind == WIRE_ACCESS_REMOVE_IDENTITY)) {
         reply->status = WIRE_NOT_FOUND;
@@ -201,6 +199,7 @@ void principal_change(struct machine *m, const struct wire_request *request,
         principal_edit(m, slot, request);
     }
     if (role && reply->status == WIRE_OK && (removes || had == 0)) principal_link_roles(m);
+    return true;
 }
 
 // ---------------------------------------------------------------- reading

@@ -87,10 +87,15 @@ bool step_claim_upload(struct machine *m, struct commit_step *one, struct machin
 }
 
 bool actions_prepare(struct machine *m, struct commit *commit, struct machine_reply *reply) {
-    while (commit->mask + 1 < 2 * (commit->count - commit->guards))
-        commit->mask = 2 * commit->mask + 1;
-    memset(m->commit->names, 0, (commit->mask + 1) * sizeof *m->commit->names);
-    for (uint32_t i = commit->guards; i < commit->count && reply->status == WIRE_OK; i++) {
+    if (commit->step == commit->guards) {
+        while (commit->mask + 1 < 2 * (commit->count - commit->guards))
+            commit->mask = 2 * commit->mask + 1;
+        memset(m->commit->names, 0, (commit->mask + 1) * sizeof *m->commit->names);
+    }
+    for (; commit->step < commit->count && reply->status == WIRE_OK;
+         m->work += ++commit->step % 4 == 0) {
+        uint32_t i = commit->step;
+        if (slice_has_ended(m)) return false;
         const struct wire_step *step = m->commit->steps[i].step;
         bool needs_results = step->kind == WIRE_ACTION_GET || step->flags & WIRE_STEP_ELSE;
         reply->blocking = i;
@@ -100,7 +105,7 @@ bool actions_prepare(struct machine *m, struct commit *commit, struct machine_re
         else if (step->form & WIRE_FORM_LARGE)
             (void)step_claim_upload(m, &m->commit->steps[i], reply);
     }
-    return reply->status == WIRE_OK;
+    return true;
 }
 
 // ---------------------------------------------------------------- planning
@@ -221,29 +226,39 @@ static void discount_upload(const struct machine *m, uint32_t slot, struct key_r
     room->uploaded += key_bytes(key_at(m, slot));
 }
 
-bool actions_plan(struct machine *m, const struct commit *commit, struct machine_reply *reply) {
-    struct commit_step *steps = m->commit->steps;
-    struct key_room room = key_room(m);
-    uint32_t deleted = 0;
+static void begin_plan(const struct machine *m, struct commit *commit) {
+    const struct commit_step *steps = m->commit->steps;
+    commit->room = key_room(m);
+    commit->deleted = 0;
     for (uint32_t i = 0; i < commit->upload_count; i++)
-        discount_upload(m, commit->uploads[i], &room);
+        discount_upload(m, commit->uploads[i], &commit->room);
     for (uint32_t i = commit->guards; commit->has_uploads && i < commit->count; i++)
-        discount_upload(m, steps[i].upload, &room);
+        discount_upload(m, steps[i].upload, &commit->room);
     for (uint32_t i = commit->first + 1; i < commit->end; i++) // the first one is needed at once
         pool_prefetch(&m->pools[TABLE_KEY], index_first(&m->keys, steps[i].hash).slot);
-    for (uint32_t i = commit->first; i < commit->end; i++) {
+}
+
+bool actions_plan(struct machine *m, struct commit *commit, struct machine_reply *reply) {
+    struct commit_step *steps = m->commit->steps;
+    struct key_room *room = &commit->room;
+    if (slice_has_ended(m)) return false;
+    if (commit->step == commit->first) begin_plan(m, commit);
+    for (; commit->step < commit->end; m->work += ++commit->step % 2 == 0) {
+        uint32_t i = commit->step;
+        if (slice_has_ended(m)) return false;
         reply->blocking = i;
         if (changes_its_name(steps[i].step))
-            reply->status = plan_change(m, commit, &steps[i], &room, &reply->detail);
+            reply->status = plan_change(m, commit, &steps[i], room, &reply->detail);
         else if (wire_step_is_range(steps[i].step) &&
-                 (deleted += step_span(m, steps[i].step).keys) > WIRE_RANGE_KEYS_MAX)
+                 (commit->deleted += step_span(m, steps[i].step).keys) > WIRE_RANGE_KEYS_MAX)
             reply->status = WIRE_TOO_LARGE;
-        if (reply->status != WIRE_OK) return false;
+        if (reply->status != WIRE_OK) return true;
     }
-    if (commit->has_results) return outcome_reserve(m, commit, &room, reply);
-    if (m->cluster.room_kib != 0) reply->detail = growth_check_branch(m, &room, 0);
-    if (reply->detail != 0) reply->status = WIRE_FULL;
-    return reply->detail == 0;
+    if (commit->has_results)
+        (void)outcome_reserve(m, commit, room, reply);
+    else if (m->cluster.room_kib != 0 && (reply->detail = growth_check_branch(m, room, 0)) != 0)
+        reply->status = WIRE_FULL;
+    return true;
 }
 
 // The keys that a range leaves out are changed by other actions, so they count as well.
@@ -256,6 +271,7 @@ static bool recall_range(struct machine *m, struct commit *commit, const struct 
     for (; span->keys > 0; span->keys--, span->before++, m->work++) {
         if (slice_has_ended(m)) return false;
         if (key_recall(m, cache_writer_of(reply), tree_next(&walk), 0)) cache_postpone(reply);
+        if (lock_walk_has_stopped(m)) return false;
     }
     return true;
 }
@@ -268,6 +284,7 @@ bool actions_recall_caches(struct machine *m, struct commit *commit, struct mach
             (void)key_recall_change(m, &action->change, reply);
         else if (wire_step_is_range(action->step) && !recall_range(m, commit, action->step, reply))
             return false;
+        if (lock_walk_has_stopped(m)) return false;
     }
     return true;
 }

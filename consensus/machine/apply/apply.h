@@ -31,7 +31,8 @@ struct condition {
     uint32_t operand;    // slot of an upload that has the value instead; else 0
     uint64_t number;
 };
-bool condition_holds(const struct machine *m, const struct condition *condition);
+// It can stop: see lock_walk_has_stopped().
+bool condition_holds(struct machine *m, const struct condition *condition);
 
 // txn.c
 command_fn txn_run;
@@ -48,14 +49,14 @@ static inline uint8_t step_key_space(const struct wire_step *step) { // for a st
     return step->flags & WIRE_STEP_INTERNAL ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
 }
 
-// action.c. False: the reply has the refusal.
-// Sets one->upload for a step with WIRE_FORM_LARGE.
+// action.c
+// Sets one->upload for a step with WIRE_FORM_LARGE. False: the reply has the refusal.
 bool step_claim_upload(struct machine *m, struct commit_step *one, struct machine_reply *reply);
-bool actions_prepare(struct machine *m, struct commit *commit,
-                     struct machine_reply *reply); // of both branches
-bool actions_plan(struct machine *m, const struct commit *commit, struct machine_reply *reply);
-// These two follow the plan, go from commit->step to the end of the branch, and are false if the
-// slice has ended. The first is like key_recall_change(), for all keys that the branch would change.
+// These four are stages, and go on from commit->step. False: the slice has ended. A refusal is in
+// the reply. The first is for both branches, and the others for the chosen one.
+bool actions_prepare(struct machine *m, struct commit *commit, struct machine_reply *reply);
+bool actions_plan(struct machine *m, struct commit *commit, struct machine_reply *reply);
+// Like key_recall_change(), for all keys that the branch would change.
 bool actions_recall_caches(struct machine *m, struct commit *commit, struct machine_reply *reply);
 bool actions_execute(struct machine *m, struct commit *commit);
 // The planned change that comes before this action of the branch and has its name. NULL: none.

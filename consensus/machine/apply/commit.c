@@ -4,42 +4,73 @@
 // no name comes twice. Then it checks the guards, and plans the actions (action.c). After that it can't fail.
 // While it checks a step, `blocking` of the reply is the index of that step.
 //
-// A slice (machine.h) can end between two steps, and within a range. Collecting and planning cannot
-// stop, but the limit of steps bounds them.
+// A slice (machine.h) can end between two steps of each stage, and within a range. The function of
+// a stage is false then. A refusal is in the reply.
 #include "machine/apply/apply.h"
+#include "machine/locks/locks.h"
 
 // ---------------------------------------------------------------- collecting
 
 // Each list has been checked by itself, with wire_steps_fit(). So only its first step can be out of
 // order.
-static bool add_steps(struct machine *m, struct commit *commit, const uint8_t *at, uint32_t length,
-                      struct machine_reply *reply) {
-    struct commit_step *steps = m->commit->steps;
+static void begin_list(const struct machine *m, struct commit *commit, const uint8_t *at,
+                       uint32_t length, struct machine_reply *reply) {
+    const struct commit_step *steps = m->commit->steps;
     bool in_order =
         length == 0 || commit->count == 0 ||
         wire_step_list((const void *)at) >= wire_step_list(steps[commit->count - 1].step);
-    if ((commit->bytes += length) > WIRE_STEPS_BYTES_MAX) {
-        reply->blocking = commit->count;
-        reply->status = WIRE_TOO_LARGE;
-        return false;
+    commit->at = at;
+    commit->at_end = at + length;
+    if ((commit->bytes += length) <= WIRE_STEPS_BYTES_MAX && in_order) return;
+    reply->blocking = commit->count;
+    reply->status = commit->bytes > WIRE_STEPS_BYTES_MAX ? WIRE_TOO_LARGE : WIRE_BAD_REQUEST;
+}
+
+static void begin_next_list(struct machine *m, struct commit *commit,
+                            const struct wire_request *request, struct machine_reply *reply) {
+    if (commit->upload == commit->upload_count) {
+        commit->upload++;
+        begin_list(m, commit, m->commit->own_steps, request->value_length, reply);
+        return;
     }
-    for (const uint8_t *end = at + length; at < end;) {
-        const struct wire_step *step = (const void *)at;
-        reply->blocking = commit->count;
-        if (commit->count == commit->count_max || !in_order) {
-            reply->status = WIRE_BAD_REQUEST;
-            return false;
-        }
-        if (commit->stamp != 0 && (reply->detail = step_denial(m, commit, step, NULL)) != 0) {
-            reply->status = WIRE_DENIED;
-            return false;
-        }
-        steps[commit->count].step = step;
-        steps[commit->count++].upload = 0;
-        commit->guards += wire_step_is_guard(step) != 0;
-        commit->elses += (step->flags & WIRE_STEP_ELSE) != 0;
-        if (step->form & WIRE_FORM_LARGE) commit->has_uploads = true;
-        at += wire_step_length(step);
+    uint32_t upload = commit->uploads[commit->upload];
+    uint8_t *at = m->commit->uploaded + commit->bytes;
+    begin_list(m, commit, at, upload_copy_part(m, upload, commit->part++, at), reply);
+    m->work++;
+    if (commit->part < key_at(m, upload)->upload.present) return;
+    commit->upload++;
+    commit->part = 0;
+}
+
+static void add_step(struct machine *m, struct commit *commit, struct machine_reply *reply) {
+    const struct wire_step *step = (const void *)commit->at;
+    reply->blocking = commit->count;
+    if (commit->count == commit->count_max) {
+        reply->status = WIRE_BAD_REQUEST;
+        return;
+    }
+    if (commit->stamp != 0 && (reply->detail = step_denial(m, commit, step, NULL)) != 0) {
+        reply->status = WIRE_DENIED;
+        return;
+    }
+    m->commit->steps[commit->count].step = step;
+    m->commit->steps[commit->count++].upload = 0;
+    commit->guards += wire_step_is_guard(step) != 0;
+    commit->elses += (step->flags & WIRE_STEP_ELSE) != 0;
+    if (step->form & WIRE_FORM_LARGE) commit->has_uploads = true;
+    commit->at += wire_step_length(step);
+    m->work += commit->count % 2 == 0;
+}
+
+static bool collect_steps(struct machine *m, struct commit *commit,
+                          const struct wire_request *request, struct machine_reply *reply) {
+    while (reply->status == WIRE_OK &&
+           (commit->at != commit->at_end || commit->upload <= commit->upload_count)) {
+        if (slice_has_ended(m)) return false;
+        if (commit->at != commit->at_end)
+            add_step(m, commit, reply);
+        else
+            begin_next_list(m, commit, request, reply);
     }
     return true;
 }
@@ -58,21 +89,13 @@ static bool claim_operands(struct machine *m, const struct commit *commit,
     return reply->status == WIRE_OK;
 }
 
-static bool add_uploaded_steps(struct machine *m, struct commit *commit,
+static void claim_step_uploads(struct machine *m, struct commit *commit,
                                const struct wire_request *request, struct machine_reply *reply) {
     for (uint32_t i = 0; i < max_u32(request->count, 1); i++) {
         commit->uploads[i] = upload_claim(m, request->upload + i, WIRE_UPLOAD_STEPS, reply);
-        if (commit->uploads[i] == 0) return false;
+        if (commit->uploads[i] == 0) return;
         commit->upload_count++;
     }
-    for (uint32_t i = 0; i < commit->upload_count; i++) {
-        for (uint32_t part = 0; part < key_at(m, commit->uploads[i])->upload.present; part++) {
-            uint8_t *at = m->commit->uploaded + commit->bytes;
-            uint32_t length = upload_copy_part(m, commit->uploads[i], part, at);
-            if (!add_steps(m, commit, at, length, reply)) return false;
-        }
-    }
-    return true;
 }
 
 // ---------------------------------------------------------------- guards
@@ -102,7 +125,7 @@ static bool check_range(struct machine *m, struct commit *commit, const struct w
     return true;
 }
 
-static bool guard_holds(const struct machine *m, const struct commit_step *guard) {
+static bool guard_holds(struct machine *m, const struct commit_step *guard) {
     static const uint8_t compares[WIRE_STEP_KINDS] = {
         [WIRE_GUARD_MODIFIED] = WIRE_COMPARE_REVISION,
         [WIRE_GUARD_VERSION] = WIRE_COMPARE_VERSION,
@@ -128,8 +151,9 @@ static bool check_guards(struct machine *m, struct commit *commit, struct machin
         if (slice_has_ended(m)) return false;
         reply->blocking = commit->step;
         if (guard->upload != 0) m->work += key_at(m, guard->upload)->upload.present;
-        if (guard->step->kind != WIRE_GUARD_RANGE && !guard_holds(m, guard))
-            reply->status = WIRE_CONFLICT;
+        bool fails = guard->step->kind != WIRE_GUARD_RANGE && !guard_holds(m, guard);
+        if (lock_walk_has_stopped(m)) return false;
+        if (fails) reply->status = WIRE_CONFLICT;
         if (guard->step->kind == WIRE_GUARD_RANGE && !check_range(m, commit, guard->step, reply))
             return false;
     }
@@ -154,19 +178,27 @@ static bool choose_branch(const struct machine *m, struct commit *commit,
 
 // ---------------------------------------------------------------- the command
 
+static bool free_retired(struct machine *m) { // false: there is none
+    uint32_t records = m->upload_records;
+    bool is_freed = retired_free_first(m);
+    m->work += records - m->upload_records;
+    return is_freed;
+}
+
 // Retired values give way to a plan that lacks room. Twice as many go each time, so that a long
 // commit is planned only a few times.
-static bool plan(struct machine *m, const struct commit *commit, struct machine_reply *reply) {
-    m->work += (commit->end - commit->first) / 2;
-    for (uint32_t batch = 1; !actions_plan(m, commit, reply); batch *= 2) {
-        if (reply->status != WIRE_FULL || reply->detail != WIRE_TABLE_PIECE ||
-            !retired_free_first(m))
-            return false;
-        for (uint32_t freed = 1; freed < batch && retired_free_first(m);) freed++;
+static bool plan(struct machine *m, struct commit *commit, struct machine_reply *reply) {
+    for (;;) {
+        while (commit->unfreed > 0 && !slice_has_ended(m))
+            commit->unfreed = free_retired(m) ? commit->unfreed - 1 : 0;
+        if (commit->unfreed > 0 || !actions_plan(m, commit, reply)) return false;
+        if (reply->status != WIRE_FULL || reply->detail != WIRE_TABLE_PIECE || !free_retired(m))
+            return true;
+        commit->unfreed = (1u << commit->plans++) - 1;
+        commit->step = commit->first;
         reply->status = WIRE_OK;
         reply->detail = 0;
     }
-    return true;
 }
 
 // Only a put that makes its value no longer may have used the reserve for its upload.
@@ -211,15 +243,31 @@ static void end_step_uploads(struct machine *m, const struct commit *commit,
 
 static void begin_stage(struct commit *commit, enum commit_stage stage) {
     commit->stage = stage;
-    commit->step = commit->first;
+    commit->step = stage == COMMIT_NAMES ? commit->guards : commit->first;
 }
 
 // False: the slice has ended. Otherwise the reply is complete.
 static bool run_stages(struct machine *m, struct commit *commit, const struct wire_request *request,
                        struct machine_reply *reply) {
+    if (commit->stage == COMMIT_STEPS) {
+        if (!collect_steps(m, commit, request, reply)) return false;
+        if (reply->status != WIRE_OK || (commit->has_uploads && !claim_operands(m, commit, reply)))
+            return true;
+        begin_stage(commit, COMMIT_NAMES);
+    }
+    if (commit->stage == COMMIT_NAMES) {
+        if (!actions_prepare(m, commit, reply)) return false;
+        if (reply->status != WIRE_OK) return true;
+        begin_stage(commit, COMMIT_GUARDS);
+    }
     if (commit->stage == COMMIT_GUARDS) {
-        if (!check_guards(m, commit, reply) || slice_has_ended(m)) return false;
-        if (!choose_branch(m, commit, reply) || !plan(m, commit, reply) ||
+        if (!check_guards(m, commit, reply)) return false;
+        if (!choose_branch(m, commit, reply)) return true;
+        begin_stage(commit, COMMIT_PLAN);
+    }
+    if (commit->stage == COMMIT_PLAN) {
+        if (!plan(m, commit, reply)) return false;
+        if (reply->status != WIRE_OK ||
             (commit->has_uploads && !leaves_reserve_intact(m, commit, reply)))
             return true;
         begin_stage(commit, COMMIT_RECALLS);
@@ -255,16 +303,8 @@ void commit_run(struct machine *m, const struct wire_request *request,
                         .count_max = request->count != 0 ? WIRE_LONG_STEPS_MAX : WIRE_STEPS_MAX,
                         .has_results = request->mode != WIRE_COMMIT_PLAIN};
     // Later slices cannot rely on the caller's bytes.
-    const uint8_t *own_steps =
-        memcpy(m->commit->own_steps, wire_request_value(request), request->value_length);
+    memcpy(m->commit->own_steps, wire_request_value(request), request->value_length);
     decision_update_quotas(m);
-    bool is_prepared = (request->upload == 0 || add_uploaded_steps(m, commit, request, reply)) &&
-                       add_steps(m, commit, own_steps, request->value_length, reply) &&
-                       (!commit->has_uploads || claim_operands(m, commit, reply)) &&
-                       actions_prepare(m, commit, reply);
-    m->work += commit->count / 2;
-    if (is_prepared)
-        continue_commit(m, request, reply);
-    else
-        end_step_uploads(m, commit, reply);
+    if (request->upload != 0) claim_step_uploads(m, commit, request, reply);
+    continue_commit(m, request, reply);
 }

@@ -43,14 +43,14 @@ __attribute__((noinline)) static int compare_values(const struct machine *m, con
     return compare_numbers(our_length, their_length);
 }
 
-static bool token_holds(const struct machine *m, const struct condition *condition) {
+static bool token_holds(struct machine *m, const struct condition *condition) {
     uint8_t space = condition->what == WIRE_COMPARE_LEADER ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK;
     uint32_t lock = lock_find(m, space, condition->name, condition->name_length);
-    return lock != 0 && lock_holds(m, lock, condition->number, m->head.time_ns) &&
+    return lock != 0 && lock_holds_now(m, lock, condition->number) &&
            (condition->what != WIRE_COMPARE_EXCLUSIVE || lock_is_exclusive(m, lock));
 }
 
-bool condition_holds(const struct machine *m, const struct condition *condition) {
+bool condition_holds(struct machine *m, const struct condition *condition) {
     uint8_t what = condition->what, relation = condition->relation;
     if (what >= WIRE_COMPARE_LOCK) return token_holds(m, condition) == (relation == WIRE_EQUAL);
     uint32_t slot = key_find(m, condition->space, condition->name, condition->name_length);

@@ -116,17 +116,36 @@ void growth_make_room(struct machine *m, const struct wire_request *request) {
 
 // ---------------------------------------------------------------- the spare room
 
+static void open_session(struct machine *m, const struct wire_request *request,
+                         struct machine_reply *reply) {
+    if (!session_open(m, request, m->pools[TABLE_SESSION].limit, reply))
+        m->unfinished.next = open_session;
+}
+
+static void open_session_without_room(struct machine *m, const struct wire_request *request,
+                                      struct machine_reply *reply) {
+    if (!session_open(m, request, m->unfinished.sessions_max, reply))
+        m->unfinished.next = open_session_without_room;
+    else if (reply->status == WIRE_FULL && is_shared_table(reply->detail))
+        refuse(reply);
+}
+
 // As in a full table, a new session can still replace an idle one.
 void growth_open_session(struct machine *m, const struct wire_request *request,
                          struct machine_reply *reply) {
     bool optional = (request->sequence & WIRE_SESSION_OPTIONAL) != 0;
+    if (slice_has_ended(m)) { // in a pack, each command may search the sessions
+        m->unfinished.next = growth_open_session;
+        return;
+    }
     while (state_has_reached(m, MACHINE_SPARE_BYTES / 2) && retired_free_first(m)) continue;
     bool spare = !state_has_reached(m, optional ? MACHINE_SPARE_BYTES / 2 : MACHINE_SPARE_BYTES) ||
                  (!optional && m->pools[TABLE_SESSION].used < FEW_SESSIONS);
+    m->unfinished.sessions_max = m->pools[TABLE_SESSION].used;
     if (spare || !machine_has(m, FEATURE_GROWTH_RULES))
-        session_open(m, request, reply);
+        open_session(m, request, reply);
     else
-        execute_with_full_tables(m, request, reply, session_open);
+        open_session_without_room(m, request, reply);
 }
 
 // A long commit that deletes needs its steps too. This is enough for WIRE_STEPS_MAX steps

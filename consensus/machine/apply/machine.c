@@ -77,9 +77,9 @@ static void change_access(struct machine *m, const struct wire_request *request,
                           struct machine_reply *reply) {
     if (request->mode == WIRE_ACCESS_REVOKE && machine_has(m, FEATURE_FINAL_REVOCATION))
         revocation_add(m, request, reply);
-    else
-        principal_change(m, request, reply, session_close_all_of);
-    if (reply->status == WIRE_OK) m->newest.access = m->number;
+    else if (!principal_change(m, request, reply, session_close_all_of))
+        m->unfinished.next = change_access;
+    if (reply->status == WIRE_OK && m->unfinished.next == NULL) m->newest.access = m->number;
 }
 
 // Time passes in an idle cluster too, and `identity list` must show that.

@@ -35,6 +35,7 @@ struct machine_region machine_move(struct machine *m, void *memory,
                                        machine_bytes(&m->capacity) - carve_bytes(sizeof *m)};
     MOVE_ARRAY(owners, WIRE_OWNER_FIRST - 1 + m->pools[TABLE_PRINCIPAL].capacity);
     MOVE_ARRAY(session_last, m->pools[TABLE_SESSION].high);
+    MOVE_ARRAY(session_owners, m->pools[TABLE_SESSION].high);
     MOVE_ARRAY(recall_sums, m->pools[TABLE_LEASE].high);
     MOVE_ARRAY(unsettled_next, m->pools[TABLE_LOCK].high);
     MOVE_ARRAY(names.nodes, m->pools[TABLE_KEY].high);

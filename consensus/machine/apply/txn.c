@@ -5,7 +5,11 @@
 // checks each action, and reserves room for it. It can check each action against the current state,
 // because a branch changes each name only once (wire/txn.c). After that, executing the actions
 // can't fail.
+//
+// A slice (machine.h) can end among the holders of a lock, for a comparison or a key's caches. The
+// plan refers to the caller's bytes, so each later slice makes it again, with the same result.
 #include "machine/apply/apply.h"
+#include "machine/locks/locks.h"
 
 struct txn_step {
     struct key_change change;     // GET: value_length is the length of the value in the result
@@ -19,7 +23,7 @@ struct txn_plan {
     uint32_t bytes; // length of their results
 };
 
-static bool compare_holds(const struct machine *m, const struct wire_compare *compare) {
+static bool compare_holds(struct machine *m, const struct wire_compare *compare) {
     return condition_holds(m, &(struct condition){.what = compare->what,
                                                   .relation = compare->relation,
                                                   .space = WIRE_SPACE_KEY,
@@ -27,6 +31,22 @@ static bool compare_holds(const struct machine *m, const struct wire_compare *co
                                                   .name_length = compare->name_length,
                                                   .value_length = compare->value_length,
                                                   .number = compare->number});
+}
+
+// Returns the first action, or NULL if the slice has ended.
+static const uint8_t *compare_all(struct machine *m, const struct wire_txn *txn) {
+    struct running_txn *running = &m->unfinished.txn;
+    const uint8_t *at = (const uint8_t *)(txn + 1);
+    for (uint32_t i = 0; i < txn->compares; i++) {
+        const struct wire_compare *compare = (const struct wire_compare *)(const void *)at;
+        at += wire_part_bytes(at, sizeof *compare);
+        if (i < running->compared || running->has_failed) continue;
+        bool holds = compare_holds(m, compare);
+        if (lock_walk_has_stopped(m)) return NULL;
+        running->has_failed = !holds;
+        running->compared++;
+    }
+    return at;
 }
 
 // ---------------------------------------------------------------- planning
@@ -107,13 +127,35 @@ static void read_actions(struct txn_plan *plan, const uint8_t *at, uint32_t coun
     }
 }
 
-static bool waits_for_caches(struct machine *m, const struct txn_plan *plan,
-                             struct machine_reply *reply) {
-    bool waits = false;
-    for (const struct txn_step *step = plan->steps; step < plan->steps + plan->count; step++)
+// False: the reply has the refusal.
+static bool plan_branch(struct machine *m, struct txn_plan *plan, struct machine_reply *reply) {
+    bool is_first = !m->unfinished.txn.is_planned;
+    enum wire_status_code status = WIRE_OK;
+    uint16_t full = 0;
+    if (is_first) decision_update_quotas(m);
+    struct key_room room = key_room(m);
+    while (plan->done < plan->count && status == WIRE_OK) status = plan_step(m, plan, &room, &full);
+    assert(is_first || status == WIRE_OK);
+    if (!is_first) return true;
+    if (status == WIRE_OK && (full = growth_check_branch(m, &room, plan->bytes)) != 0)
+        status = WIRE_FULL;
+    reply->status = status;
+    reply->detail = full;
+    reply->blocking = plan->done;
+    m->unfinished.txn.is_planned = true;
+    return status == WIRE_OK;
+}
+
+// False: the slice has ended.
+static bool recall_caches(struct machine *m, const struct txn_plan *plan,
+                          struct machine_reply *reply) {
+    for (uint32_t *done = &m->unfinished.txn.recalled; *done < plan->count; ++*done) {
+        const struct txn_step *step = &plan->steps[*done];
         if (step->change.op != WIRE_OP_GET && step->status == WIRE_OK)
-            waits |= key_recall_change(m, &step->change, reply);
-    return waits;
+            (void)key_recall_change(m, &step->change, reply);
+        if (lock_walk_has_stopped(m)) return false;
+    }
+    return true;
 }
 
 // ---------------------------------------------------------------- execution
@@ -144,29 +186,19 @@ static uint32_t execute_step(struct machine *m, struct txn_step *step, uint8_t *
     return bytes;
 }
 
-void txn_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply) {
-    const struct wire_txn *txn = (const struct wire_txn *)(request + 1);
-    const uint8_t *at = (const uint8_t *)(txn + 1);
-    bool holds = true;
-    for (uint32_t i = 0; i < txn->compares; i++) {
-        const struct wire_compare *compare = (const struct wire_compare *)(const void *)at;
-        holds = holds && compare_holds(m, compare);
-        at += wire_part_bytes(at, sizeof *compare);
-    }
+// False: the slice has ended. Otherwise the reply is complete.
+static bool run_txn(struct machine *m, const struct wire_txn *txn, struct machine_reply *reply) {
+    const uint8_t *at = compare_all(m, txn);
+    if (at == NULL || slice_has_ended(m)) return false; // the plan may search the sessions
+    bool holds = !m->unfinished.txn.has_failed;
     for (uint32_t i = 0; i < txn->thens && !holds; i++)
         at += wire_part_bytes(at, sizeof(struct wire_action));
 
-    decision_update_quotas(m);
     struct txn_plan plan = {0};
-    struct key_room room = key_room(m);
     read_actions(&plan, at, holds ? txn->thens : txn->elses);
-    while (plan.done < plan.count && reply->status == WIRE_OK)
-        reply->status = plan_step(m, &plan, &room, &reply->detail);
-    if (reply->status == WIRE_OK &&
-        (reply->detail = growth_check_branch(m, &room, plan.bytes)) != 0)
-        reply->status = WIRE_FULL;
-    reply->blocking = plan.done;
-    if (reply->status != WIRE_OK || (m->caches != 0 && waits_for_caches(m, &plan, reply))) return;
+    if (!plan_branch(m, &plan, reply)) return true;
+    if (m->caches != 0 && !recall_caches(m, &plan, reply)) return false;
+    if (reply->status == WIRE_BUSY) return true;
 
     reply->revision = m->number;
     reply->succeeded = holds;
@@ -174,4 +206,12 @@ void txn_run(struct machine *m, const struct wire_request *request, struct machi
     for (uint32_t i = 0; i < plan.count; i++)
         reply->value_length += execute_step(m, &plan.steps[i], m->answer + reply->value_length);
     assert(reply->value_length == plan.bytes);
+    return true;
+}
+
+void txn_run(struct machine *m, const struct wire_request *request, struct machine_reply *reply) {
+    if (run_txn(m, (const struct wire_txn *)(request + 1), reply))
+        m->unfinished.txn = (struct running_txn){0};
+    else
+        m->unfinished.next = txn_run;
 }

@@ -8,22 +8,28 @@
 // The work of one entry: a key counts 1, and an upload 1 for each part.
 #define EXPIRED_AT_ONCE UPLOAD_FREED_AT_ONCE
 
-static void expire_key(struct machine *m, uint32_t slot, struct machine_reply *reply) {
+// False: the slice has ended.
+static bool expire_key(struct machine *m, uint32_t slot, struct machine_reply *reply) {
     const struct key *key = key_at(m, slot);
     uint64_t writer = cache_writer(key->created, key->label.hash);
     if (m->caches != 0 && key_recall(m, writer, slot, 0)) {
         wheel_put(&m->key_wheel, slot, key_expiry_again_ns(m, key_deadline(key)));
         cache_postpone(reply);
-        return;
+        return true;
     }
+    if (lock_walk_has_stopped(m)) return false;
     if (m->writers.used != 0) cache_end_wait(m, writer);
     key_destroy(m, slot, WIRE_WHAT_ENDED);
+    return true;
 }
 
 void key_expire(struct machine *m, const struct wire_request *request,
                 struct machine_reply *reply) {
-    const uint8_t *at = wire_request_value(request), *end = at + request->value_length;
-    uint32_t budget = UPLOAD_FREED_AT_ONCE;
+    struct expiring_keys *before = &m->unfinished.keys;
+    const uint8_t *list = wire_request_value(request), *at = list + before->done;
+    const uint8_t *end = list + request->value_length;
+    uint32_t budget = UPLOAD_FREED_AT_ONCE - before->freed;
+    *before = (struct expiring_keys){0};
     for (struct wire_key_expiry one; at < end; at += sizeof one + one.name_length) {
         memcpy(&one, at, sizeof one);
         bool upload = one.space == WIRE_SPACE_UPLOAD;
@@ -32,10 +38,13 @@ void key_expire(struct machine *m, const struct wire_request *request,
         if (slot == 0 || !(key_at(m, slot)->form & WIRE_FORM_EXPIRES) ||
             key_deadline(key_at(m, slot)) > m->head.time_ns)
             continue;
-        if (upload)
+        if (upload) {
             upload_free(m, slot, &budget);
-        else
-            expire_key(m, slot, reply);
+        } else if (!expire_key(m, slot, reply)) {
+            *before = (struct expiring_keys){(uint32_t)(at - list), UPLOAD_FREED_AT_ONCE - budget};
+            m->unfinished.next = key_expire;
+            return;
+        }
     }
 }
 

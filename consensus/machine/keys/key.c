@@ -18,6 +18,7 @@
 
 #include "machine/access/access.h"
 #include "machine/keys/keys.h"
+#include "machine/locks/locks.h"
 
 uint32_t key_find(const struct machine *m, uint8_t space, const void *name, uint32_t length) {
     return key_find_in(m, &m->keys, space, name, length);
@@ -292,8 +293,20 @@ void key_change(struct machine *m, struct key_change *change) {
 
 // ---------------------------------------------------------------- commands
 
-static void key_execute(struct machine *m, struct key_change *change, struct machine_reply *reply) {
-    decision_update_quotas(m);
+// False: the key must not change now. If the slice has ended, the next one runs `command` again,
+// whose checks then have the same result.
+__attribute__((noinline)) static bool caches_allow(struct machine *m,
+                                                   const struct key_change *change,
+                                                   struct machine_reply *reply,
+                                                   command_fn *command) {
+    bool waits = key_recall_change(m, change, reply);
+    if (lock_walk_has_stopped(m)) m->unfinished.next = command;
+    return !waits && !lock_walk_has_stopped(m);
+}
+
+static void key_execute(struct machine *m, struct key_change *change, struct machine_reply *reply,
+                        command_fn *command) {
+    if (!lock_walk_has_stopped(m)) decision_update_quotas(m); // once for each command
     reply->status = key_check_change(m, change);
     if (reply->status == WIRE_OK) {
         bool decides = change->space == WIRE_SPACE_DECISION;
@@ -302,7 +315,7 @@ static void key_execute(struct machine *m, struct key_change *change, struct mac
         if (reply->detail == 0) reply->detail = key_reserve(m, change, &room);
         if (reply->detail != 0)
             reply->status = WIRE_FULL;
-        else if (m->caches == 0 || !key_recall_change(m, change, reply))
+        else if (m->caches == 0 || caches_allow(m, change, reply, command))
             key_change(m, change);
     }
     if (reply->status != WIRE_OK && reply->status != WIRE_CONFLICT) return;
@@ -336,18 +349,18 @@ void key_put(struct machine *m, const struct wire_request *request, struct machi
         change.name = name;
         change.name_length = (uint8_t)(length + WIRE_SEQUENTIAL_DIGITS);
     }
-    key_execute(m, &change, reply);
+    key_execute(m, &change, reply, key_put);
 }
 
 void key_delete(struct machine *m, const struct wire_request *request,
                 struct machine_reply *reply) {
     struct key_change change = change_of_request(request);
-    key_execute(m, &change, reply);
+    key_execute(m, &change, reply, key_delete);
 }
 
 void key_add(struct machine *m, const struct wire_request *request, struct machine_reply *reply) {
     struct key_change change = change_of_request(request);
-    key_execute(m, &change, reply);
+    key_execute(m, &change, reply, key_add);
 }
 
 // Raises a counter to `least`, unless it is that high already.
@@ -364,7 +377,7 @@ void key_raise(struct machine *m, const struct wire_request *request, struct mac
     }
     change.op = WIRE_OP_ADD;
     change.absolute = true;
-    key_execute(m, &change, reply);
+    key_execute(m, &change, reply, key_raise);
 }
 
 void key_reply_value(struct machine *m, uint32_t slot, struct machine_reply *reply) {
@@ -382,7 +395,7 @@ void key_decide(struct machine *m, const struct wire_request *request,
     change.op = WIRE_OP_PUT;
     change.mode = WIRE_PUT_CREATE;
     change.space = WIRE_SPACE_DECISION;
-    key_execute(m, &change, reply);
+    key_execute(m, &change, reply, key_decide);
     bool ours = reply->status == WIRE_OK;
     if (ours) decision_count_new(m, change.slot);
     // A quota can refuse the decision after decision_reserve() has raised the limits for it.

@@ -33,15 +33,6 @@ __attribute__((always_inline)) static inline uint32_t key_find_in(const struct m
 // key.c
 uint32_t key_find(const struct machine *m, uint8_t space, const void *name, uint32_t length);
 void key_reset_history(struct machine *m, uint32_t slot); // as if new. A put must follow
-struct key_room { // what the next changes of an entry can still use
-    uint32_t keys;
-    uint32_t pieces;
-    uint32_t internal;             // internal keys that the entry's owner has gained so far
-    uint32_t records;              // of uploads, that the entry will add
-    uint32_t bound;                // keys that this entry has bound to any lease so far
-    int64_t more_keys, more_bytes; // that the owner has gained so far
-    int64_t uploads, uploaded; // keys and bytes of the owner's uploads that will no longer count
-};
 enum wire_status_code key_check_change(const struct machine *m,
                                        struct key_change *change); // the status
 enum wire_status_code key_check_found(const struct machine *m,
@@ -62,7 +53,7 @@ void key_index(struct machine *m, uint32_t slot);
 void key_sort(struct machine *m, uint32_t slot); // adds the key to the tree of names
 
 // cached.c. Each of the first two recalls caches, and is true if their keys must not change now.
-// `writer` and `spared_lease` are those of cache_recall().
+// They can stop as cache_recall() does, which also explains `writer` and `spared_lease`.
 bool key_recall_change(struct machine *m, const struct key_change *change,
                        struct machine_reply *reply); // then it also sets the reply
 bool key_recall(struct machine *m, uint64_t writer, uint32_t slot, uint32_t spared_lease);

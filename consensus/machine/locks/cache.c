@@ -88,23 +88,30 @@ void cache_mark(struct machine *m, const struct wire_request *request,
     }
 }
 
+static void recall_cache(struct machine *m, uint32_t slot, uint64_t writer, uint32_t spared_lease) {
+    struct found_caches *found = &m->unfinished.caches;
+    const struct claim *holder = claim_at(m, slot);
+    if (!(holder->flags & CLAIM_CACHES)) return;
+    found->marked = true;
+    if (holder->lease == spared_lease || !claim_alive(m, slot, m->head.time_ns)) return;
+    if (!found->waits) found->repeats = note_writer(m, writer, &lock_at(m, holder->lock)->label);
+    found->waits = true;
+    if (holder->flags & CLAIM_RECALLED && !found->repeats) return;
+    claim_set_flags(m, slot, holder->flags | CLAIM_RECALLED);
+    claim_notify(m, slot, WIRE_WANTED);
+}
+
 bool cache_recall(struct machine *m, uint64_t writer, const void *name, uint32_t length,
                   uint32_t spared_lease) {
-    uint32_t slot = lock_find(m, WIRE_SPACE_LOCK, name, length);
+    uint32_t slot = lock_find(m, WIRE_SPACE_LOCK, name, length), *at = &m->unfinished.held;
     if (slot == 0 || !lock_at(m, slot)->has_caches) return false;
-    bool marked = false, waits = false, repeats = false;
-    for (uint32_t at = lock_at(m, slot)->first_holder; at != 0; at = claim_at(m, at)->next) {
-        const struct claim *holder = claim_at(m, at);
-        m->work++;
-        if (!(holder->flags & CLAIM_CACHES)) continue;
-        marked = true;
-        if (holder->lease == spared_lease || !claim_alive(m, at, m->head.time_ns)) continue;
-        if (!waits) repeats = note_writer(m, writer, &lock_at(m, slot)->label);
-        waits = true;
-        if (holder->flags & CLAIM_RECALLED && !repeats) continue;
-        claim_set_flags(m, at, holder->flags | CLAIM_RECALLED);
-        claim_notify(m, at, WIRE_WANTED);
+    if (*at == 0) *at = lock_at(m, slot)->first_holder;
+    for (; *at != 0; *at = claim_at(m, *at)->next, m->work++) {
+        if (slice_has_ended(m)) return false;
+        recall_cache(m, *at, writer, spared_lease);
     }
-    if (!marked) lock_edit(m, slot)->has_caches = false;
-    return waits;
+    const struct found_caches found = m->unfinished.caches;
+    m->unfinished.caches = (struct found_caches){0};
+    if (!found.marked) lock_edit(m, slot)->has_caches = false;
+    return found.waits;
 }

@@ -59,15 +59,26 @@ static void schedule_reopening(struct machine *m, uint32_t slot) {
         wheel_put(&m->wait_wheel, slot, m->closed_until_ns);
 }
 
+static void continue_opening(struct machine *m, const struct wire_request *request,
+                             struct machine_reply *reply) {
+    const struct pool *pool = &m->pools[TABLE_CLAIM];
+    for (uint32_t *slot = &m->unfinished.opened; *slot < pool->high; m->work += *slot % 4 == 0) {
+        if (slice_has_ended(m)) {
+            m->unfinished.next = continue_opening;
+            return;
+        }
+        if (pool_is_live(pool, ++*slot)) schedule_reopening(m, *slot);
+    }
+    m->unfinished.opened = 0;
+}
+
 // The locks open just after this entry, so that all present waiters count as having come before.
 void lock_open_all(struct machine *m, const struct wire_request *request,
                    struct machine_reply *reply) {
-    const struct pool *pool = &m->pools[TABLE_CLAIM];
     if (m->closed_until_ns <= m->head.time_ns + 1) return;
     reply->remaining_ms = (m->closed_until_ns - m->head.time_ns + MS_NS - 1) / MS_NS;
     m->closed_until_ns = m->head.time_ns + 1;
-    for (uint32_t slot = 1; slot <= pool->high; slot++)
-        if (pool_is_live(pool, slot)) schedule_reopening(m, slot);
+    continue_opening(m, request, reply);
 }
 
 void claim_index(struct machine *m, uint32_t slot) {

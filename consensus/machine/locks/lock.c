@@ -72,21 +72,40 @@ uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lea
     return 0;
 }
 
+// Where the search for a token begins. Most claims were granted by the entry that requested them.
+// Then the token is also the id. The list of holders begins with the highest token.
+static uint32_t first_for_token(const struct machine *m, uint32_t slot, uint64_t token) {
+    return claim_find_on_lock(m, token, slot) ?: lock_at(m, slot)->first_holder;
+}
+
 uint32_t lock_find_by_token(const struct machine *m, uint32_t slot, uint64_t token) {
-    // Most claims were granted by the entry that requested them. Then the token is also the id. The
-    // list of holders begins with the highest token.
-    uint32_t at = claim_find_on_lock(m, token, slot);
-    if (at == 0) at = lock_at(m, slot)->first_holder;
+    uint32_t at = first_for_token(m, slot, token);
     while (at != 0 && claim_at(m, at)->token > token) at = claim_at(m, at)->next;
     return at != 0 && claim_at(m, at)->token == token ? at : 0;
 }
 
+// Is this not the living holder of the token, which may still follow it in the list?
+static bool precedes_holder(const struct machine *m, uint32_t at, uint64_t token,
+                            uint64_t time_ns) {
+    if (at == 0 || claim_at(m, at)->token < token) return false;
+    return claim_at(m, at)->token > token || !claim_alive(m, at, time_ns);
+}
+
 bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t time_ns) {
-    for (uint32_t at = lock_find_by_token(m, slot, token); at != 0; at = claim_at(m, at)->next) {
-        if (claim_at(m, at)->token != token) return false;
-        if (claim_alive(m, at, time_ns)) return true;
+    uint32_t at = first_for_token(m, slot, token);
+    while (precedes_holder(m, at, token, time_ns)) at = claim_at(m, at)->next;
+    return at != 0 && claim_at(m, at)->token == token;
+}
+
+bool lock_holds_now(struct machine *m, uint32_t slot, uint64_t token) {
+    uint32_t at = m->unfinished.held ?: first_for_token(m, slot, token);
+    for (; precedes_holder(m, at, token, m->head.time_ns); at = claim_at(m, at)->next, m->work++) {
+        if (!slice_has_ended(m)) continue;
+        m->unfinished.held = at;
+        return false;
     }
-    return false;
+    m->unfinished.held = 0;
+    return at != 0 && claim_at(m, at)->token == token;
 }
 
 bool lock_is_exclusive(const struct machine *m, uint32_t slot) {

@@ -56,6 +56,12 @@ uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lea
 uint32_t lock_find_by_token(const struct machine *m, uint32_t slot, uint64_t token);
 // Does this token hold the lock, with a lease that is alive?
 bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t time_ns);
+// True: the slice has ended in lock_holds_now() or cache_recall(), whose result is not final then.
+// The next slice must repeat that call, before any other of the two.
+static inline bool lock_walk_has_stopped(const struct machine *m) {
+    return m->unfinished.held != 0;
+}
+bool lock_holds_now(struct machine *m, uint32_t slot, uint64_t token); // lock_holds() in an entry
 bool lock_is_exclusive(const struct machine *m, uint32_t slot); // it must have a holder
 // Makes the claim a holder. The claim must not be in the queue.
 void lock_grant(struct machine *m, uint32_t slot);
@@ -116,6 +122,7 @@ static inline uint64_t cache_writer_of(const struct machine_reply *reply) { // o
 command_fn cache_mark;
 // Call this before the key with this name changes, unless m->caches is 0. True: it must not change
 // now. Its caches have been recalled, except those under `spared_lease`, which is a slot or 0.
+// It can stop: see lock_walk_has_stopped().
 bool cache_recall(struct machine *m, uint64_t writer, const void *name, uint32_t length,
                   uint32_t spared_lease);
 static inline void cache_postpone(struct machine_reply *reply) {

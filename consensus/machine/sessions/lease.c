@@ -133,6 +133,7 @@ static bool recall_keys(struct machine *m, uint32_t slot, uint64_t writer) {
     for (; ending->key != 0; ending->key = key_at(m, ending->key)->lease_next, m->work++) {
         if (slice_has_ended(m)) return false;
         ending->waits |= key_recall(m, writer, ending->key, slot);
+        if (lock_walk_has_stopped(m)) return false;
     }
     return true;
 }

@@ -20,6 +20,8 @@
 // An identity that may change nothing needs sessions only to be told so, and to end its leases. It gets
 // this many, and one for each lease.
 #define SESSIONS_WITHOUT_RIGHTS 16u
+// A search reads so many slots for one unit of work. It cannot stop, but it ends its slice.
+#define SLOTS_PER_WORK 512u
 
 static uint32_t session_find(const struct machine *m, uint64_t id) {
     return index_find(&m->sessions, &m->pools[TABLE_SESSION], id);
@@ -42,6 +44,7 @@ void session_index(struct machine *m, uint32_t slot) {
     index_add(&m->sessions, index_hash_id(&m->sessions, session->id), slot);
     index_add(&m->nonces, (uint32_t)index_hash(session->nonce), slot);
     m->session_last[slot] = session->last_index;
+    m->session_owners[slot] = (uint16_t)session->owner;
     owner_charge(m, session->owner, WIRE_QUOTA_SESSIONS, 1);
 }
 
@@ -58,7 +61,10 @@ static void free_cached_value(struct machine *m, const struct cached_reply *cach
 
 static void session_destroy(struct machine *m, uint32_t slot) {
     struct session *session = pool_edit(&m->pools[TABLE_SESSION], slot);
-    for (uint32_t i = 0; i < WIRE_SESSION_WINDOW; i++) free_cached_value(m, &session->replies[i]);
+    for (uint32_t i = 0; i < WIRE_SESSION_WINDOW; i++) {
+        m->work += session->replies[i].value_length != 0;
+        free_cached_value(m, &session->replies[i]);
+    }
     index_remove(&m->sessions, index_hash_id(&m->sessions, session->id), slot);
     index_remove(&m->nonces, (uint32_t)index_hash(session->nonce), slot);
     m->session_last[slot] = UINT64_MAX;
@@ -76,37 +82,50 @@ bool session_evict_idle(struct machine *m) {
         least = m->session_last[slot];
         idle = slot;
     }
+    m->work += m->pools[TABLE_SESSION].high / SLOTS_PER_WORK;
     if (idle == 0) return false;
     bool evicts = m->head.time_ns - session_at(m, idle)->last_ns >= MACHINE_SESSION_IDLE_NS;
     if (evicts) session_destroy(m, idle);
     return evicts;
 }
 
-// For an owner whose quota was lowered: it would otherwise be refused once for each session too many.
-static void evict_all_own_idle(struct machine *m) {
-    for (uint32_t slot = 1; slot <= m->pools[TABLE_SESSION].high; slot++)
-        if (m->session_last[slot] != UINT64_MAX && session_at(m, slot)->owner == m->owner &&
-            m->head.time_ns - session_at(m, slot)->last_ns >= MACHINE_SESSION_IDLE_NS)
+// Removes the owner's sessions that have been idle for so long. False: the slice has ended.
+static bool evict_all_of(struct machine *m, uint32_t owner, uint64_t idle_ns) {
+    uint32_t slot = max_u32(m->unfinished.sessions.slot, 1), high = m->pools[TABLE_SESSION].high;
+    for (; slot <= high && m->owners[owner].used[WIRE_QUOTA_SESSIONS] > 0; slot++) {
+        if (slice_has_ended(m)) {
+            m->unfinished.sessions.slot = slot;
+            return false;
+        }
+        bool is_own = m->session_last[slot] != UINT64_MAX && m->session_owners[slot] == owner;
+        m->work += is_own || slot % SLOTS_PER_WORK == 0;
+        if (is_own && m->head.time_ns - session_at(m, slot)->last_ns >= idle_ns)
             session_destroy(m, slot);
+    }
+    m->unfinished.sessions.slot = 0;
+    return true;
 }
 
-// Like session_evict_idle(), among the sessions of the entry's owner, which may have `most`.
-static void evict_own_idle(struct machine *m, uint64_t most) {
+// Like session_evict_idle(), among the sessions of the entry's owner, which may have `most`. If its
+// quota was lowered, all idle ones go: it would otherwise be refused once for each session too many.
+// False: the slice has ended.
+static bool evict_own_idle(struct machine *m, uint64_t most) {
     struct owner *owner = &m->owners[m->owner];
     uint32_t idle = 0;
     uint64_t least = UINT64_MAX;
-    if (m->head.time_ns < owner->busy_until_ns) return; // this only saves the search
+    if (m->head.time_ns < owner->busy_until_ns) return true; // this only saves the search
     for (uint32_t slot = 1; slot <= m->pools[TABLE_SESSION].high; slot++) {
-        if (m->session_last[slot] >= least || session_at(m, slot)->owner != m->owner) continue;
+        if (m->session_last[slot] >= least || m->session_owners[slot] != m->owner) continue;
         least = m->session_last[slot];
         idle = slot;
     }
+    m->work += m->pools[TABLE_SESSION].high / SLOTS_PER_WORK;
     owner->busy_until_ns = session_at(m, idle)->last_ns + MACHINE_SESSION_IDLE_NS;
-    if (m->head.time_ns < owner->busy_until_ns) return;
+    if (m->head.time_ns < owner->busy_until_ns) return true;
     if (owner->used[WIRE_QUOTA_SESSIONS] > most && machine_has(m, FEATURE_WHOLE_QUOTAS))
-        evict_all_own_idle(m);
-    else
-        session_destroy(m, idle);
+        return evict_all_of(m, m->owner, MACHINE_SESSION_IDLE_NS);
+    session_destroy(m, idle);
+    return true;
 }
 
 // 0: there is no limit.
@@ -120,20 +139,24 @@ static uint64_t sessions_allowed(const struct machine *m, uint32_t stamp) {
     return quota != 0 ? min_u64(quota, few) : few;
 }
 
-// An optional session counts twice, so that half of the quota is left for first ones.
-static bool quota_has_session(struct machine *m, const struct wire_request *request) {
+// Sets *allowed. An optional session counts twice, so that half of the quota is left for first ones.
+// False: the slice has ended.
+static bool check_quota(struct machine *m, const struct wire_request *request, bool *allowed) {
+    struct ending_sessions *ending = &m->unfinished.sessions;
     const uint64_t *used = &m->owners[m->owner].used[WIRE_QUOTA_SESSIONS];
     uint64_t most = sessions_allowed(m, request->head.flags);
-    uint64_t more = 1 + (request->sequence & WIRE_SESSION_OPTIONAL ? *used : 0);
-    if (most == 0) return true;
-    if (*used + more > most) evict_own_idle(m, most);
-    return *used + more <= most;
+    if (ending->slot == 0) {
+        ending->wanted = 1 + (request->sequence & WIRE_SESSION_OPTIONAL ? *used : 0);
+        if (most != 0 && *used + ending->wanted > most && !evict_own_idle(m, most)) return false;
+    } else if (!evict_all_of(m, m->owner, MACHINE_SESSION_IDLE_NS)) {
+        return false;
+    }
+    *allowed = most == 0 || *used + ending->wanted <= most;
+    return true;
 }
 
-void session_close_all_of(struct machine *m, uint32_t owner) {
-    for (uint32_t slot = 1; m->owners[owner].used[WIRE_QUOTA_SESSIONS] > 0; slot++)
-        if (pool_is_live(&m->pools[TABLE_SESSION], slot) && session_at(m, slot)->owner == owner)
-            session_destroy(m, slot);
+bool session_close_all_of(struct machine *m, uint32_t owner) {
+    return evict_all_of(m, owner, 0);
 }
 
 // True: the session is another identity's, and the reply says so.
@@ -165,20 +188,21 @@ void session_close(struct machine *m, const struct wire_request *request,
     if (slot != 0 && !deny_foreign(m, slot, reply)) session_destroy(m, slot);
 }
 
-void session_open(struct machine *m, const struct wire_request *request,
+bool session_open(struct machine *m, const struct wire_request *request, uint32_t limit,
                   struct machine_reply *reply) {
     struct pool *pool = &m->pools[TABLE_SESSION];
     uint32_t slot = session_find_nonce(m, request->nonce);
-    if (slot != 0 && deny_foreign(m, slot, reply)) return;
+    if (slot != 0 && deny_foreign(m, slot, reply)) return true;
     reply->duplicate = slot != 0;
     if (slot == 0) {
-        bool allowed = quota_has_session(m, request);
-        if (allowed && pool->used >= pool->limit) (void)session_evict_idle(m);
-        slot = allowed ? pool_take(pool) : 0;
+        bool allowed;
+        if (!check_quota(m, request, &allowed)) return false;
+        if (allowed && pool->used >= limit) (void)session_evict_idle(m);
+        slot = allowed && pool->used < limit ? pool_take(pool) : 0;
         if (slot == 0) {
             reply->status = WIRE_FULL;
             reply->detail = allowed ? WIRE_TABLE_SESSION : WIRE_TABLE_QUOTA + WIRE_QUOTA_SESSIONS;
-            return;
+            return true;
         }
         struct session *session = session_at(m, slot);
         *session = (struct session){
@@ -186,6 +210,7 @@ void session_open(struct machine *m, const struct wire_request *request,
         session_index(m, slot);
     }
     reply->new_session = session_touch(m, slot)->id;
+    return true;
 }
 
 // Adds the claim to the reply to a retry. Its slot differs between nodes, so it can't be cached.

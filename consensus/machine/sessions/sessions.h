@@ -20,7 +20,9 @@ void session_finish(struct machine *m, const struct wire_request *request,
 // take a fast path of locks/. False: it cannot, and nothing has changed.
 bool session_run_fast_path(struct machine *m, const struct wire_request *request,
                            uint32_t name_hash, struct machine_reply *reply);
-command_fn session_open;
+// Like a command_fn, as if the table had room for `limit` sessions. False: the slice has ended.
+bool session_open(struct machine *m, const struct wire_request *request, uint32_t limit,
+                  struct machine_reply *reply);
 command_fn session_close;
 // `op` is 0 in an unused entry of the cache, and can be any number in a damaged snapshot.
 static inline enum wire_retry session_retry_of(const struct cached_reply *cached) {
@@ -37,7 +39,7 @@ static inline uint32_t session_mark_packed(const struct wire_request *request, u
     return (uint32_t)(sum >> 32) ^ text_hash;
 }
 bool session_evict_idle(struct machine *m); // false: no session has been idle for long enough
-void session_close_all_of(struct machine *m, uint32_t owner);
+bool session_close_all_of(struct machine *m, uint32_t owner); // false: the slice has ended
 void session_index(struct machine *m, uint32_t slot);
 // Are this session's id and nonce unique?
 bool session_is_unique(const struct machine *m, const struct session *session);

@@ -46,6 +46,7 @@ size_t machine_bytes(const struct machine_limits *l) {
            pool_bytes(pieces, sizeof(struct piece)) + 2 * index_bytes(l->sessions) +
            index_bytes(l->leases) + index_bytes(l->locks) + index_bytes(l->claims) +
            carve_bytes(((size_t)l->sessions + 1) * sizeof(uint64_t)) +
+           carve_bytes(((size_t)l->sessions + 1) * sizeof(uint16_t)) +
            carve_bytes(((size_t)l->locks + 1) * sizeof(uint32_t)) + wheel_bytes(l->leases) +
            wheel_bytes(l->claims) + wheel_bytes(keys) + index_bytes(upload_records_max(l->pieces)) +
            commit_bytes(l) + carve_bytes(((size_t)l->leases + 1) * sizeof(uint32_t));
@@ -86,6 +87,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     m->decided = m->internal = m->names;
     m->unsettled_next = carve(&at, ((size_t)limits->locks + 1) * sizeof(uint32_t));
     m->session_last = carve(&at, ((size_t)limits->sessions + 1) * sizeof(uint64_t));
+    m->session_owners = carve(&at, ((size_t)limits->sessions + 1) * sizeof(uint16_t));
     wheel_create(&m->lease_wheel, limits->leases, &at);
     wheel_create(&m->wait_wheel, limits->claims, &at);
     uint32_t principals = principals_max(limits->sessions);

@@ -134,6 +134,16 @@ struct key_change {
     uint8_t sum[TEXT_NUMBER_MAX];
 };
 
+struct key_room { // what the next changes of an entry can still use
+    uint32_t keys;
+    uint32_t pieces;
+    uint32_t internal;             // internal keys that the entry's owner has gained so far
+    uint32_t records;              // of uploads, that the entry will add
+    uint32_t bound;                // keys that this entry has bound to any lease so far
+    int64_t more_keys, more_bytes; // that the owner has gained so far
+    int64_t uploads, uploaded; // keys and bytes of the owner's uploads that will no longer count
+};
+
 // Only apply/ uses the next three structs. They are not part of the replicated state.
 struct commit {     // a running COMMIT (guards, then actions). Its steps are in m->commit
     uint32_t stamp; // identifies the sender
@@ -148,8 +158,20 @@ struct commit {     // a running COMMIT (guards, then actions). Its steps are in
     bool pins;                                             // its GETs keep large values readable
     bool has_uploads;                                      // for values or operands
     // Where the next slice continues.
-    enum commit_stage : uint8_t { COMMIT_GUARDS, COMMIT_RECALLS, COMMIT_ACTIONS } stage;
+    enum commit_stage : uint8_t {
+        COMMIT_STEPS,
+        COMMIT_NAMES,
+        COMMIT_GUARDS,
+        COMMIT_PLAN,
+        COMMIT_RECALLS,
+        COMMIT_ACTIONS
+    } stage;
     uint32_t step;
+    uint32_t upload, part;      // the next list of steps. After all uploads comes the request's own
+    const uint8_t *at, *at_end; // the rest of the present list
+    struct key_room room;       // what the plan leaves so far
+    uint32_t deleted;           // keys in the ranges of the plan so far
+    uint32_t plans, unfreed;    // plans that lacked room; retired values to free before the next
     struct tree_span span;   // the rest of that step's range. No keys: the step has not begun
     uint32_t guarded;        // keys in the ranges of all guards so far
     uint32_t changed, total; // keys that the step has changed, and all steps before it
@@ -199,13 +221,18 @@ typedef void command_fn(struct machine *m, const struct wire_request *request,
                         struct machine_reply *reply);
 
 // What an entry keeps between its slices (machine.h). It is not replicated. Fields that are not
-// copies or lists are 0 between entries.
+// copies, limits or lists are 0 between entries.
 struct unfinished_entry {
     command_fn *next; // continues the command
     // locks/ changes these.
-    uint32_t settling;          // the lock at which lock_settle_some() has stopped
-    uint32_t forced_lock, held; // FORCE_RELEASE: the lock, and the next of its holders
-    uint32_t waits_done;        // EXPIRE_WAITS: WIRE_WANTED_MAX for each wait in its list
+    uint32_t settling;    // the lock at which lock_settle_some() has stopped
+    uint32_t held;        // the next holder in a walk over those of one lock
+    uint32_t forced_lock; // of FORCE_RELEASE
+    uint32_t waits_done;  // EXPIRE_WAITS: WIRE_WANTED_MAX for each wait in its list
+    uint32_t opened;      // OPEN_LOCKS: the last slot of a claim that it has seen
+    struct found_caches { // by cache_recall(), before `held`
+        bool marked, waits, repeats;
+    } caches;
     struct running_recalls {    // one for each lock of the command
         uint32_t count, done;
         struct running_recall {
@@ -218,7 +245,19 @@ struct unfinished_entry {
         bool has_begun, waits; // that lease's end; for a cache
         uint32_t slots[WIRE_VALUE_MAX / sizeof(struct wire_expiry)];
     } leases;
+    struct ending_sessions { // and this
+        uint32_t slot;       // the next one to look at
+        uint64_t wanted;     // SESSION_OPEN: the room that it needs in its owner's quota
+    } sessions;
+    struct expiring_keys {    // keys/ changes this
+        uint32_t done, freed; // bytes of the list, and parts of uploads
+    } keys;
     // apply/ changes these.
+    struct running_txn {
+        uint32_t compared, recalled; // comparisons and actions
+        bool has_failed, is_planned;
+    } txn;
+    uint32_t sessions_max; // SESSION_OPEN, if the disks are full: as many as there were before it
     bool is_packed;
     struct machine_reply reply;
     _Alignas(8) uint8_t command[WIRE_COMMAND_MAX];
@@ -284,6 +323,7 @@ struct machine {
     uint32_t forgotten_owned;           // the first in that list that still has an owner
     uint32_t forgotten_pieces;          // that their names use
     uint64_t *session_last; // by slot: last_index of the session; UINT64_MAX: the slot is free
+    uint16_t *session_owners; // by slot. Searches read these two instead of the large sessions
     uint32_t upload_records, step_pieces; // of all uploads; pieces that the parts of steps use
     struct commit_space *commit;
     bool has_used_commits; // any thread may read it, see machine_regions()
