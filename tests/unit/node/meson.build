@@ -12,7 +12,7 @@ test('stage_threads', executable('test_threads', 'test_threads.c', 'loopback.c',
 names = ['transfer', 'stage_wal', 'stage_port', 'node_open', 'one_node', 'one_log', 'one_snapshot', 'one_watch',
   'one_trace', 'one_hello', 'one_repair', 'watch_past', 'watch_table', 'recovery', 'node_readmission',
   'node_space', 'one_feed', 'feed_table', 'one_hold', 'one_commit', 'one_notice', 'one_pack', 'node_later_backup', 'one_round',
-  'write_budget', 'preference', 'release_probe']
+  'write_budget', 'preference', 'release_probe', 'one_heavy']
 sources = ['one_node.c']
 foreach name : names
   sources += 'test_' + name + '.c'
