@@ -6,5 +6,6 @@ preload_args = get_option('fuzz') ? ['-fno-sanitize=fuzzer-no-link', '-Wno-unuse
 subnet_programs = [conclaved, conclave_cli,
   shared_module('usual_buffers', 'usual_buffers.c', override_options: ['b_sanitize=none'], c_args: preload_args),
   executable('watchers', 'watchers.c', include_directories: inc_wire, dependencies: client_dep)]
+hoarder = executable('hoarder', 'hoarder.c', include_directories: inc_wire, dependencies: client_dep)
 test('harness_subnet', python_test, args: [meson.project_build_root(), files('test_subnet.py')],
   depends: subnet_programs, suite: ['cluster', 'ci'], timeout: 120, priority: 3)

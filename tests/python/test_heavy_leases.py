@@ -1,19 +1,23 @@
 """A client's leases fill the default tables, and end together. Nobody else may notice.
 
-It prints the time of the longest entry, which docs/reference/limits.md quotes.
+The nodes have the default timing. It prints the time of their longest entry.
 """
 
 import os
+import time
 import unittest
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 import conclave
-from conclave import txn
 from harness.cluster import Cluster
+from harness.processes import Process
+from harness.programs import program
 from harness.waiting import eventually
 
-LEASES, KEYS, STEPS = 15, 65536, 2048
-LONGEST = 2  # so many leases have the longest names and values, which then fill `[limits] pieces`
+HOARDER = "tests/harness/hoarder"
+LEASES, KEYS = 15, 65536
 DEFAULTS = """[raft]
 log_size = 16MiB
 [wal]
@@ -27,14 +31,6 @@ keys = 1048576
 """  # the harness has smaller ones
 
 
-def fill(client: conclave.Client, number: int, lease: int) -> None:
-    padding, value = ("-" * 243, "v" * 1024) if number < LONGEST else ("", "v")
-    for first in range(0, KEYS, STEPS):
-        # The names are scattered, so that their order is not that of the memory.
-        names = (f"{number:02}/{key * 2654435761 % 2**32:08x}/{padding}" for key in range(first, first + STEPS))
-        client.commit((), [txn.put(name, value, lease=lease) for name in names])
-
-
 class HeavyLeases(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(3, DEFAULTS))
@@ -45,26 +41,56 @@ class HeavyLeases(unittest.TestCase):
     def elections(self) -> list[int]:
         return [self.cluster.counter(node, "raft.elections_started") for node in self.cluster.nodes]
 
-    def check(self, ttl: float, end) -> None:
-        leases = []
-        for number in range(LEASES):
-            leases.append(self.owner.grant_lease("owner", ttl=ttl))
-            with ThreadPoolExecutor(1) as pool:
-                filling = pool.submit(fill, self.owner, number, leases[-1])
-                eventually(lambda: not self.owner.renew_leases(leases) and filling.done(), "the keys", 120, 0.5)
-                filling.result()
+    @contextmanager
+    def unnoticed(self) -> Iterator[None]:
         elections = self.elections()
         with self.other.lock("canary"):  # it raises an error at its end if the lock was lost
-            end(leases)
-            eventually(lambda: not any(self.other.keys(f"{n:02}/", limit=1) for n in range(LEASES)), "the end", 120)
+            yield
         self.assertEqual(self.elections(), elections)
         for node in self.cluster.nodes:
             self.assertGreater(self.cluster.counter(node, "node.entries_interrupted"), 0)
             print(f"node {node}: the longest entry took {self.cluster.counter(node, 'node.longest_entry_us')} us")
 
-    def test_they_expire(self) -> None:
-        self.check(10, self.owner.renew_leases)
+    def await_tables(self, **sizes: int) -> None:
+        """Of all nodes. Such a question does not wait for the log."""
+        seen = []
 
-    def test_they_are_revoked(self) -> None:
-        with ThreadPoolExecutor(LEASES) as pool:
-            self.check(600, lambda leases: self.assertTrue(all(pool.map(self.owner.revoke_lease, leases))))
+        def have_them() -> bool:
+            seen[:] = [{name: node[name] for name in sizes} for node in self.cluster.status().values()]
+            return seen == [sizes] * len(self.cluster.nodes)
+
+        eventually(have_them, lambda: f"{sizes}, and not {seen}", 60, 0.2)
+
+    def leases_with_keys(self, ttl: float) -> list[int]:
+        leases = [self.owner.grant_lease("owner", ttl=ttl) for _ in range(LEASES)]
+        filler = Process(program(HOARDER), *leases)
+        self.addCleanup(filler.kill)
+        while filler.exit_status() is None:
+            self.assertFalse(self.owner.renew_leases(leases))
+            time.sleep(0.2)
+        self.assertEqual(filler.wait(), 0, filler.log())
+        self.await_tables(keys=LEASES * KEYS)
+        return leases
+
+    def test_keys_expire(self) -> None:
+        leases = self.leases_with_keys(5)
+        with self.unnoticed():
+            self.assertFalse(self.owner.renew_leases(leases))  # so they all end at the same moment
+            self.await_tables(keys=0)
+
+    def test_keys_are_revoked(self) -> None:
+        leases = self.leases_with_keys(600)
+        with self.unnoticed(), ThreadPoolExecutor(LEASES) as pool:
+            self.assertTrue(all(pool.map(self.owner.revoke_lease, leases)))
+            self.await_tables(keys=0)
+
+    def test_a_client_dies_with_all_locks_waiters_and_leases(self) -> None:
+        with self.unnoticed():
+            hoarder = Process(program(HOARDER))
+            try:
+                hoarder.await_that(lambda: "full" in hoarder.output(), "full tables", 120)
+                # It asks for 16 names at once, and the canary has one.
+                self.await_tables(leases=2**20, locks=2**20 - 15, claims=2**21 - 31)
+            finally:
+                hoarder.kill()
+            self.await_tables(leases=1, locks=1, claims=1)

@@ -1,0 +1,163 @@
+// hoarder: takes all the leases, locks and claims that a cluster with the default limits has left,
+// and keeps them until it is killed. It prints "full" when it has asked for everything.
+//
+// A handle has limits of its own, so it takes many. Some hold all locks, 65,536 under one lease.
+// Some wait for these locks, with leases that outlive the first ones. The rest only has leases.
+//
+// hoarder LEASE...: binds 65,536 keys to each of these leases instead, and ends.
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/resource.h>
+
+#include "clocks.h"
+#include "conclave/keys.h"
+
+#define HOLDERS        16u
+#define LESSEES        128u
+#define WAITERS        1024u // an acquire of several names takes time for each open one of its handle
+#define HANDLES        (HOLDERS + WAITERS + LESSEES)
+#define LEASES         8192u  // of a handle
+#define LOCKS          65536u // the same
+#define ACQUIRES_MAX   16u    // that a holder has open
+#define KEYS           65536u // of a lease
+#define STEPS          2048u
+#define LONGEST        2u // so many leases have the longest names and values, which fill the pieces
+#define OPEN_MAX       256u
+#define TTL_MS         6000u
+#define WAITERS_TTL_MS 9000u
+
+static conclave_t *handles[HANDLES];
+static uint32_t handle_count, open_operations;
+static uint64_t timers_ns;
+static int poller;
+
+static void require(enum conclave_status status, const char *what) {
+    if (status == CONCLAVE_OK) return;
+    fprintf(stderr, "hoarder: %s: %s\n", what, conclave_status_name(status));
+    exit(1);
+}
+
+static void on_lost(void *context, uint64_t lease, enum conclave_status reason) {
+    require(reason, "a lease is lost");
+}
+
+static void on_done(void *context, const struct conclave_result *result) {
+    if (result->status != CONCLAVE_FULL) require(result->status, "an operation");
+    open_operations--;
+}
+
+static void on_wait_done(void *context, const struct conclave_result *result) {
+    if (result->status != CONCLAVE_FULL) require(result->status, "a wait");
+}
+
+static void drive(int wait_ms) {
+    struct epoll_event ready[HANDLES];
+    if (clock_read_ns(CLOCK_MONOTONIC) >= timers_ns) {
+        for (uint32_t i = 0; i < handle_count; i++)
+            if (conclave_timeout_ms(handles[i]) == 0) conclave_process(handles[i]);
+        timers_ns = clock_read_ns(CLOCK_MONOTONIC) + 10 * MS_NS;
+    }
+    conclave_process(handles[handle_count - 1]); // it sends what has just been started
+    int count = epoll_wait(poller, ready, HANDLES, wait_ms);
+    for (int i = 0; i < count; i++) conclave_process(ready[i].data.ptr);
+}
+
+static void drive_until_open(uint32_t most) {
+    while (open_operations > most) drive(1);
+}
+
+static conclave_t *open_handle(uint32_t operations, uint32_t leases, uint32_t locks) {
+    const struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS"),
+                                             .timeout_ms = 60000,
+                                             .operations = operations,
+                                             .leases = leases,
+                                             .locks = locks,
+                                             .polled = true};
+    conclave_t **handle = &handles[handle_count++];
+    require(conclave_open(&options, handle, NULL), "conclave_open");
+    struct epoll_event readable = {.events = EPOLLIN, .data.ptr = *handle};
+    if (epoll_ctl(poller, EPOLL_CTL_ADD, conclave_fd(*handle), &readable) != 0) abort();
+    return *handle;
+}
+
+static void take_locks(uint32_t from, uint32_t count, bool waits) {
+    conclave_t *handle = open_handle(waits ? count / CONCLAVE_ALL_MAX : ACQUIRES_MAX, 1, count);
+    const struct conclave_lease_options lease = {waits ? WAITERS_TTL_MS : TTL_MS,
+                                                 .on_lost = on_lost};
+    char names[CONCLAVE_ALL_MAX][16];
+    const char *more[CONCLAVE_ALL_MAX];
+    struct conclave_grant_options options = {.wait_ms = waits ? CONCLAVE_WAIT_FOREVER : 0,
+                                             .more_names = more + 1,
+                                             .more_count = CONCLAVE_ALL_MAX - 1};
+    require(conclave_lease_open(handle, &lease, &options.lease), "a lease");
+    for (uint32_t first = from; first < from + count; first += CONCLAVE_ALL_MAX) {
+        for (uint32_t i = 0; i < CONCLAVE_ALL_MAX; i++) {
+            snprintf(names[i], sizeof names[i], "%08x", (first + i) * 2654435761u);
+            more[i] = names[i];
+        }
+        require(conclave_grant_acquire_start(handle, names[0], &options,
+                                             waits ? on_wait_done : on_done, NULL),
+                "an acquire");
+        open_operations += !waits;
+        drive_until_open(ACQUIRES_MAX - 1);
+    }
+    drive(0);
+    drive_until_open(0);
+}
+
+static void take_leases(void) {
+    const struct conclave_lease_options lease = {TTL_MS, .on_lost = on_lost};
+    conclave_t *handle = open_handle(OPEN_MAX, LEASES, 1);
+    for (uint32_t i = 0; i < LEASES; i++) {
+        require(conclave_lease_open_start(handle, &lease, on_done, NULL), "a lease");
+        open_operations++;
+        drive_until_open(OPEN_MAX - 1);
+    }
+}
+
+// The names are scattered, so that their order is not that of the memory.
+static void bind_keys(conclave_t *handle, uint32_t number, uint64_t lease) {
+    static struct conclave_step steps[STEPS];
+    static char names[STEPS][CONCLAVE_NAME_MAX + 1], value[CONCLAVE_VALUE_MAX];
+    bool is_long = number < LONGEST;
+    for (uint32_t key = 0; key < KEYS; key++) {
+        char *name = names[key % STEPS];
+        snprintf(name, sizeof *names, "%02u/%08x/%0*d", number % 100, key * 2654435761u,
+                 is_long ? CONCLAVE_NAME_MAX - 12 : 1, 0);
+        steps[key % STEPS] = (struct conclave_step){CONCLAVE_DO_PUT,
+                                                    .name = name,
+                                                    .name_length = strlen(name),
+                                                    .value = value,
+                                                    .value_length = is_long ? sizeof value : 1,
+                                                    .lease = lease};
+        if (key % STEPS < STEPS - 1) continue;
+        const struct conclave_result *result;
+        require(conclave_transact(handle, steps, STEPS, &result), "a transaction");
+        conclave_free(result);
+    }
+}
+
+int main(int argc, char **argv) {
+    struct rlimit files = {0};
+    (void)getrlimit(RLIMIT_NOFILE, &files);
+    files.rlim_cur = files.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &files);
+    poller = epoll_create1(0);
+    if (argc > 1) {
+        conclave_t *handle = open_handle(OPEN_MAX, 1, 1);
+        for (int i = 1; i < argc; i++)
+            bind_keys(handle, (uint32_t)i - 1, strtoull(argv[i], NULL, 10));
+        conclave_close(handle);
+        return 0;
+    }
+    const uint32_t share = HOLDERS * LOCKS / WAITERS;
+    for (uint32_t i = 0; i < HOLDERS; i++) take_locks(i * LOCKS, LOCKS, false);
+    for (uint32_t i = 0; i < WAITERS; i++) take_locks(i * share, share, true);
+    for (uint32_t i = 0; i < LESSEES; i++) take_leases();
+    drive_until_open(0);
+    puts("full");
+    fflush(stdout);
+    for (;;) drive(10);
+}
