@@ -16,7 +16,7 @@
 
 #define HOLDERS        16u
 #define LESSEES        128u
-#define WAITERS        1024u // an acquire of several names takes time for each open one of its handle
+#define WAITERS        1024u // an acquire of several names looks at all open ones of its handle
 #define HANDLES        (HOLDERS + WAITERS + LESSEES)
 #define LEASES         8192u  // of a handle
 #define LOCKS          65536u // the same

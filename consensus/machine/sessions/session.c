@@ -107,8 +107,8 @@ static bool evict_all_of(struct machine *m, uint32_t owner, uint64_t idle_ns) {
 }
 
 // Like session_evict_idle(), among the sessions of the entry's owner, which may have `most`. If its
-// quota was lowered, all idle ones go: it would otherwise be refused once for each session too many.
-// False: the slice has ended.
+// quota was lowered, all idle ones go: it would otherwise be refused once for each session too
+// many. False: the slice has ended.
 static bool evict_own_idle(struct machine *m, uint64_t most) {
     struct owner *owner = &m->owners[m->owner];
     uint32_t idle = 0;
@@ -139,8 +139,8 @@ static uint64_t sessions_allowed(const struct machine *m, uint32_t stamp) {
     return quota != 0 ? min_u64(quota, few) : few;
 }
 
-// Sets *allowed. An optional session counts twice, so that half of the quota is left for first ones.
-// False: the slice has ended.
+// Sets *allowed. An optional session counts twice, so that half of the quota is left for first
+// ones. False: the slice has ended.
 static bool check_quota(struct machine *m, const struct wire_request *request, bool *allowed) {
     struct ending_sessions *ending = &m->unfinished.sessions;
     const uint64_t *used = &m->owners[m->owner].used[WIRE_QUOTA_SESSIONS];
