@@ -154,9 +154,28 @@ static bool is_on_bad_link(const struct net_neighbours *table, const struct net_
     return (table->bad_links >> entry->link & 1) != 0;
 }
 
+static bool is_stale(const struct net_neighbour *entry, uint64_t now_ns) {
+    return now_ns >= entry->confirmed_ns + NET_NEIGHBOUR_STALE_NS;
+}
+
+// Longer than the gap between two heartbeats, so that a leader's followers stay where they are.
+static uint64_t link_lock_ns(const struct net_neighbours *table) {
+    return table->silence_ns * 3 / 2;
+}
+
+// A client need not answer a datagram, so its silence says nothing.
+static bool may_have_other_mac(const struct net_neighbours *table,
+                               const struct net_neighbour *entry, uint64_t now_ns) {
+    if (now_ns < entry->confirmed_ns + max_u64(NET_NEIGHBOUR_DELAY_NS, link_lock_ns(table)))
+        return false;
+    return entry->doubted || (entry->class == NET_CLASS_KEPT && entry->waiting &&
+                              now_ns >= entry->sent_ns + NET_NEIGHBOUR_DELAY_NS);
+}
+
 static bool needs_arp_request(const struct net_neighbours *table, const struct net_neighbour *entry,
                               uint64_t now_ns) {
-    if (!entry->resolved || now_ns >= entry->confirmed_ns + NET_NEIGHBOUR_STALE_NS) return true;
+    if (!entry->resolved || is_stale(entry, now_ns) || may_have_other_mac(table, entry, now_ns))
+        return true;
     if (table->silence_ns == 0) return false;
     return is_on_bad_link(table, entry) ||
            (entry->waiting && now_ns >= entry->sent_ns + table->silence_ns);
@@ -190,7 +209,8 @@ struct net_route net_neighbours_find(struct net_neighbours *table, uint64_t now_
         entry = add_entry(table, (struct net_neighbour){address, .class = class}, now_ns);
     }
     use_entry(table, entry, now_ns, to_member ? NET_CLASS_KEPT : entry->class);
-    if (entry->asking && now_ns >= entry->first_asked_ns + NET_NEIGHBOUR_LOST_NS)
+    if (entry->asking && now_ns >= entry->first_asked_ns + NET_NEIGHBOUR_LOST_NS &&
+        is_stale(entry, now_ns))
         entry->resolved = false;
     struct net_route route = {.ready = entry->resolved, .link = entry->link};
     memcpy(route.mac, entry->mac, NET_MAC_BYTES);
@@ -207,15 +227,25 @@ static bool may_move(const struct net_neighbours *table, const struct net_neighb
                      uint64_t now_ns, uint8_t link, enum net_source source) {
     bool arp = source != NET_SOURCE_FRAME;
     if (table->silence_ns == 0)
-        return arp || now_ns >= entry->confirmed_ns + NET_NEIGHBOUR_STALE_NS;
+        return arp || is_stale(entry, now_ns) ||
+               (entry->class != NET_CLASS_KEPT && entry->doubted &&
+                now_ns >= entry->doubted_ns + NET_NEIGHBOUR_DELAY_NS);
     if (entry->asking || (link == entry->link ? arp : is_on_bad_link(table, entry))) return true;
-    // Longer than the gap between two heartbeats, so that a leader's followers stay where they are.
-    return now_ns >= entry->confirmed_ns + table->silence_ns * 3 / 2;
+    return now_ns >= entry->confirmed_ns + link_lock_ns(table);
+}
+
+static bool has_other_mac(const struct net_neighbour *entry, const uint8_t mac[NET_MAC_BYTES]) {
+    return entry->resolved && memcmp(entry->mac, mac, NET_MAC_BYTES) != 0;
+}
+
+static void doubt(struct net_neighbour *entry, uint64_t now_ns) {
+    if (!entry->doubted) entry->doubted_ns = now_ns;
+    entry->doubted = true;
 }
 
 static void confirm(struct net_neighbour *entry, uint64_t now_ns) {
     entry->resolved = true;
-    entry->asking = entry->waiting = false;
+    entry->asking = entry->waiting = entry->doubted = false;
     entry->confirmed_ns = now_ns;
 }
 
@@ -224,6 +254,7 @@ enum net_move net_neighbours_learn(struct net_neighbours *table, uint64_t now_ns
                                    enum net_source source) {
     assert(address != 0);
     struct net_neighbour *entry = find_entry(table, address);
+    if (entry != NULL && has_other_mac(entry, mac)) doubt(entry, now_ns);
     if (source == NET_SOURCE_ROUTED) {
         if (entry == NULL || entry->link != link) return NET_STAYED;
         entry->waiting = false;
@@ -234,7 +265,7 @@ enum net_move net_neighbours_learn(struct net_neighbours *table, uint64_t now_ns
     if (entry == NULL)
         entry = add_entry(table, (struct net_neighbour){address, .class = NET_CLASS_KNOWN}, now_ns);
     bool other_link = entry->resolved && entry->link != link;
-    bool elsewhere = other_link || (entry->resolved && memcmp(entry->mac, mac, NET_MAC_BYTES) != 0);
+    bool elsewhere = other_link || has_other_mac(entry, mac);
     if (source == NET_SOURCE_FRAME) entry->waiting = false;
     if (elsewhere && !may_move(table, entry, now_ns, link, source)) return NET_STAYED;
     if (source == NET_SOURCE_FRAME) entry->requests = 0;

@@ -10,8 +10,14 @@
 //
 // ARP confirms an entry, and so does every accepted frame from the same MAC. After
 // NET_NEIGHBOUR_STALE_NS without a confirmation, the node asks for the address again, but still
-// uses the entry. If there is no answer for NET_NEIGHBOUR_LOST_NS, it forgets the MAC. So it finds
-// an address that has moved to another machine.
+// uses the entry. If a stale entry has had no answer for NET_NEIGHBOUR_LOST_NS, it forgets the MAC.
+//
+// An address may get another MAC. Any ARP packet of its owner changes the entry at once, as in
+// Linux. Without one, the node asks when NET_NEIGHBOUR_DELAY_NS have passed without a confirmation,
+// if a datagram has come from another MAC, or if a member or the router has not answered for that
+// long (compare DELAY and PROBE in RFC 4861, 7.3.2). The source of a datagram is easy to forge, so
+// only the answer moves their entries before they are stale. The budget is too small for thousands
+// of other hosts. So these also move if datagrams from another MAC go on for that long.
 //
 // With several links, a neighbour is silent if a datagram to it has had no answer for silence_ns. The
 // node then asks for it on all links. The request and its reply move both ends to a link that works.
@@ -33,6 +39,7 @@
 
 #define NET_NEIGHBOUR_ASK_NS     (100 * MS_NS) // between the first two ARP requests for a neighbour
 #define NET_NEIGHBOUR_ASK_MAX_NS (2 * SECOND_NS)
+#define NET_NEIGHBOUR_DELAY_NS   (2 * SECOND_NS)
 #define NET_NEIGHBOUR_STALE_NS   (30 * SECOND_NS)
 #define NET_NEIGHBOUR_LOST_NS    (10 * SECOND_NS)
 
@@ -59,6 +66,7 @@ struct net_neighbour {
     uint64_t first_asked_ns; // the first ARP request since then
     uint64_t asked_ns;       // the last ARP request
     uint64_t sent_ns;        // the first datagram without an answer
+    uint64_t doubted_ns;     // the first datagram from another MAC since the last confirmation
     uint32_t next;           // in its bucket. 0: none
     uint32_t older, newer;   // in the ring of its class
     uint32_t used_s;         // the last search or confirmation
@@ -69,6 +77,7 @@ struct net_neighbour {
     bool resolved : 1; // mac and link are valid
     bool asking : 1;   // there is no answer to the ARP requests yet
     bool waiting : 1;  // sent_ns is valid
+    bool doubted : 1;  // doubted_ns is valid
 };
 
 struct net_neighbours {
@@ -111,9 +120,9 @@ const struct net_neighbour *net_neighbours_peek(struct net_neighbours *table, ui
 enum net_source {
     NET_SOURCE_REQUEST, // ARP request for this node's address: its sender will send more, so add it
     NET_SOURCE_ARP,     // other ARP packet: updates an entry, never adds one
-    NET_SOURCE_FRAME, // accepted datagram: adds or confirms an entry, and changes only a stale one
-    // For the IP router: a datagram from another subnet. Such a datagram shows only that the link
-    // works, because routers that share an address send with MACs of their own.
+    NET_SOURCE_FRAME,   // accepted datagram: adds or confirms an entry, and seldom changes one
+    // For the IP router: a datagram from another subnet. Such a datagram neither confirms nor
+    // changes the entry, because routers that share an address send with MACs of their own.
     NET_SOURCE_ROUTED,
 };
 enum net_move {

@@ -72,6 +72,8 @@ foreach name : ['3', '5', '7', '9', 'byzantine']
   test('dead_hosts_' + name, python_test, args: [dead_hosts, 'TwoMinutes.test_' + name],
     depends: [subnet_programs, writer], suite: ['cluster', 'release'], timeout: cluster_timeout, is_parallel: false)
 endforeach
+test('new_mac', python_test, args: [meson.project_build_root(), files('test_new_mac.py')], depends: subnet_programs,
+  suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 4)
 test('gso', find_program('gso.sh'), args: [meson.project_build_root(), 'udp'],
   depends: [cluster_programs, accelerator_imitations], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)
 test('silent_names', find_program('silent_names.sh'), args: meson.project_build_root(),

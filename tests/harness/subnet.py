@@ -9,6 +9,7 @@ kernel has long allowed by default, 208 KiB. The test itself is plugged into the
 `subnet_programs`, and is skipped without the right to create namespaces.
 """
 
+import json
 import os
 import shutil
 import subprocess
@@ -62,6 +63,13 @@ class Host:
 
     def switch_on(self):
         _ip(self._subnet.switch, f"link set {self._port} master switch")
+
+    def change_mac(self):
+        """Its kernel sends no ARP packet for that, not even a request: it keeps the neighbours that it knows."""
+        listed = subprocess.check_output([*self._enter, "ip", "-json", "-4", "neighbour"])
+        known = [entry for entry in json.loads(listed) if "lladdr" in entry]
+        kept = [f"neighbour replace {entry['dst']} lladdr {entry['lladdr']} dev eth0" for entry in known]
+        _ip(self._enter, f"link set eth0 address 02:{os.urandom(5).hex(':')}", *kept)
 
     def limit_rate(self, rate, queue="1mb"):
         """Of what it sends, in the units of tc, such as "10mbit". The link drops what the queue cannot hold."""

@@ -109,6 +109,68 @@ static void frames_keep_an_entry_fresh(void **state) {
     }
 }
 
+// Sends to PEER every 100 ms. Datagrams come from mac_b, unless `source` is that of ARP: then PEER
+// only answers requests. Returns the milliseconds until a datagram goes to mac_b.
+static uint64_t ms_to_follow(bool to_member, enum net_source source, bool answers) {
+    net_neighbours_learn(table, 0, PEER, mac_a, 0, NET_SOURCE_REQUEST);
+    for (uint64_t now = 0;; now += 100 * MS) {
+        struct net_route route = net_neighbours_find(table, now, PEER, to_member);
+        if (memcmp(route.mac, mac_b, 6) == 0 || now == 60 * SECOND_NS) return now / MS;
+        if (source != NET_SOURCE_ARP) net_neighbours_learn(table, now, PEER, mac_b, 0, source);
+        if (route.ask && answers) net_neighbours_learn(table, now, PEER, mac_b, 0, NET_SOURCE_ARP);
+    }
+}
+
+static void a_new_mac_is_found_without_an_announcement(void **state) {
+    for (uint32_t links = 1; links <= 2; links++)
+        for (enum net_source source = NET_SOURCE_ARP; source <= NET_SOURCE_ROUTED; source++) {
+            reset(state);
+            table->silence_ns = links == 1 ? 0 : 150 * MS;
+            table->router = source == NET_SOURCE_ROUTED ? PEER : 0;
+            assert_in_range(ms_to_follow(table->router == 0, source, true), 100, 2100);
+        }
+}
+
+static void a_client_moves_even_if_no_request_is_answered(void **state) {
+    assert_int_equal(ms_to_follow(false, NET_SOURCE_FRAME, false), 2100);
+}
+
+static void datagrams_alone_move_no_member_before_it_is_stale(void **state) {
+    assert_in_range(ms_to_follow(true, NET_SOURCE_FRAME, false), 30000, 30100);
+}
+
+static void one_datagram_from_another_mac_only_causes_a_request(void **state) {
+    net_neighbours_learn(table, 0, PEER, mac_a, 0, NET_SOURCE_FRAME);
+    assert_false(net_neighbours_find(table, 0, PEER, false).ask);
+    assert_false(net_neighbours_find(table, 20 * SECOND_NS, PEER, false).ask);
+    net_neighbours_learn(table, 20 * SECOND_NS, PEER, mac_b, 0, NET_SOURCE_FRAME);
+    struct net_route route = net_neighbours_find(table, 25 * SECOND_NS, PEER, false);
+    assert_true(route.ready && route.ask);
+    assert_memory_equal(route.mac, mac_a, 6);
+}
+
+static void other_macs_cause_no_request_while_the_neighbour_is_heard(void **state) {
+    for (uint64_t now = 0; now < 60 * SECOND_NS; now += 500 * MS) {
+        net_neighbours_learn(table, now, PEER, mac_a, 0, NET_SOURCE_FRAME);
+        net_neighbours_learn(table, now + MS, PEER, mac_b, 0, NET_SOURCE_FRAME);
+        struct net_route route = net_neighbours_find(table, now + 2 * MS, PEER, false);
+        assert_true(route.ready && !route.ask);
+        assert_memory_equal(route.mac, mac_a, 6);
+    }
+}
+
+static void routers_that_share_an_address_are_asked_rarely(void **state) {
+    uint32_t asked = 0;
+    table->router = PEER;
+    for (uint64_t now = 0; now < 60 * SECOND_NS; now += 10 * MS) {
+        net_neighbours_learn(table, now, PEER, mac_b, 0, NET_SOURCE_ROUTED);
+        if (!net_neighbours_find(table, now, PEER, false).ask) continue;
+        asked++;
+        net_neighbours_learn(table, now, PEER, mac_a, 0, NET_SOURCE_ARP);
+    }
+    assert_int_equal(asked, 30);
+}
+
 static void peers_in_use_outlive_a_flood(void **state) {
     (void)state;
     for (uint32_t i = 0; i < 8; i++) {
@@ -218,6 +280,12 @@ SUITE(net_neighbours) {
         cmocka_unit_test_setup(other_peoples_arp_makes_no_entry, reset),
         cmocka_unit_test_setup(a_datagram_moves_only_a_stale_entry, reset),
         cmocka_unit_test_setup(a_datagram_moves_only_a_stale_entry_to_another_link, reset),
+        cmocka_unit_test_setup(a_new_mac_is_found_without_an_announcement, reset),
+        cmocka_unit_test_setup(a_client_moves_even_if_no_request_is_answered, reset),
+        cmocka_unit_test_setup(datagrams_alone_move_no_member_before_it_is_stale, reset),
+        cmocka_unit_test_setup(one_datagram_from_another_mac_only_causes_a_request, reset),
+        cmocka_unit_test_setup(other_macs_cause_no_request_while_the_neighbour_is_heard, reset),
+        cmocka_unit_test_setup(routers_that_share_an_address_are_asked_rarely, reset),
         cmocka_unit_test_setup(frames_keep_an_entry_fresh, reset),
         cmocka_unit_test_setup(all_hosts_fit_and_a_miss_evicts_none, reset),
         cmocka_unit_test_setup(hosts_that_are_gone_make_room_first, reset),
