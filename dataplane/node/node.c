@@ -117,6 +117,13 @@ static bool open_store(struct node *node, struct node_options *o, char error[256
     return true;
 }
 
+static bool open_gate(struct node *node, const struct node_options *o, char error[256]) {
+    struct stage_handshakes *held = node_memory_take(&node->port_memory, sizeof *held, error);
+    struct gate *gate = held != NULL ? gate_open(o, &node->port_memory, error) : NULL;
+    if (gate != NULL) stage_port_set_gate(&node->port, gate, held);
+    return gate != NULL;
+}
+
 static bool open_port(struct node *node, const struct node_options *o, char error[256]) {
     struct stage_port *port = &node->port;
     port->port = o->port;
@@ -132,9 +139,7 @@ static bool open_port(struct node *node, const struct node_options *o, char erro
     if (port->busy == NULL) return false;
     port->narrow = node_memory_take(&node->port_memory, sizeof *port->narrow, error);
     if (port->narrow == NULL) return false;
-    if (o->security.handshakes != NULL &&
-        (port->gate = gate_open(o, &node->port_memory, error)) == NULL)
-        return false;
+    if (o->security.handshakes != NULL && !open_gate(node, o, error)) return false;
     explicit_bzero(node->consensus.core.options.security.seed, sizeof o->security.seed);
     static_assert(STAGE_HELD_PACKETS >= STAGE_HELD_COPIES + OUTBOX_PACKETS, "all packets can wait");
     if (packet_pool_create(&port->pool, STAGE_RX_PACKETS) &&
@@ -295,7 +300,7 @@ uint64_t node_wake_port(const struct node *node) {
     // The thread that does handshakes can't wake this stage.
     bool awaits = node->port.gate != NULL && handshake_queue_is_busy(node->port.gate->handshakes);
     if (awaits || !ring_is_empty(node->port.from_consensus)) return 0;
-    return node->port.held.count > 0 ? node->port.held.retry_ns : UINT64_MAX;
+    return stage_port_holds_frames(&node->port) ? node->port.held.retry_ns : UINT64_MAX;
 }
 uint64_t node_wake_consensus(const struct node *node) {
     return stage_consensus_wake_ns(&node->consensus);

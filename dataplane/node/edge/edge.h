@@ -10,6 +10,8 @@
 // Members also come first when the node sends. While the port is congested, frames for clients wait
 // here. Events and the answers to watches keep their packets, so consensus soon holds back further
 // ones, and none is lost. Other replies wait as copies, so that no flood of requests can do that.
+// The handshakes of clients wait in a queue of their own, and the two queues alternate. So a new
+// client does not wait behind all events, and a flood of handshakes displaces no reply.
 //
 // This stage may run on a thread of its own. It sees only the port, its rings and the node's options.
 #ifndef CONCLAVE_NODE_EDGE_H
@@ -31,8 +33,9 @@
 #define STAGE_RX_RESERVE 128u
 
 // Replies that can wait for the port, and all frames that can.
-#define STAGE_HELD_COPIES  512u
-#define STAGE_HELD_PACKETS (STAGE_HELD_COPIES + 1024u)
+#define STAGE_HELD_COPIES     512u
+#define STAGE_HELD_PACKETS    (STAGE_HELD_COPIES + 1024u)
+#define STAGE_HELD_HANDSHAKES 512u // datagrams
 // How soon a thread that sleeps must look again. The queue of a link of 1 Gbit/s lasts longer.
 #define STAGE_HELD_RETRY_NS (250 * US_NS)
 
@@ -49,9 +52,16 @@ struct stage_narrow { // for narrow paths
     struct path_half waiting[STAGE_HALVES];
 };
 
+struct stage_handshakes { // a ring of the gate's datagrams that wait for the port
+    uint32_t first, count;
+    bool went_last;
+    struct packet packets[STAGE_HELD_HANDSHAKES];
+};
+
 struct stage_port {
     struct port *port;
-    struct gate *gate; // NULL: the node is open
+    struct gate *gate;                   // NULL: the node is open
+    struct stage_handshakes *handshakes; // only with a gate
     uint64_t cluster;
     uint32_t group;
     uint16_t node;
@@ -82,6 +92,11 @@ static inline uint64_t trace_ticks(uint64_t (*ticks)(void)) {
     return ticks != NULL ? ticks() : rte_rdtsc();
 }
 
+// Makes the stage use this gate. `handshakes` is zeroed memory.
+void stage_port_set_gate(struct stage_port *stage, struct gate *gate,
+                         struct stage_handshakes *handshakes);
+// Whether frames wait for the port. The stage must then be polled at held.retry_ns.
+bool stage_port_holds_frames(const struct stage_port *stage);
 uint32_t stage_port_poll(struct stage_port *stage, uint64_t now_ns);
 uint32_t stage_port_send(struct stage_port *stage,
                          uint64_t now_ns); // only the sending part of a poll

@@ -44,7 +44,9 @@ static void send_control(void *context, uint64_t to, const void *bytes, uint32_t
     packet->endpoint = to;
     packet->length = (uint16_t)length;
     memcpy(packet->data, bytes, length);
-    gate->port->ops->tx_burst(gate->port, gate->now_ns, &packet, 1);
+    if (gate->hold == NULL || dialer_has_link_to(&gate->dialer, to) ||
+        !gate->hold(gate->hold_context, gate->now_ns, packet))
+        gate->port->ops->tx_burst(gate->port, gate->now_ns, &packet, 1);
 }
 
 static void queue_step(struct gate *gate, const struct handshake_step *step, bool of_node) {

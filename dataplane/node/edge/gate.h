@@ -30,6 +30,9 @@ struct gate {
     _Atomic uint64_t refused[NODE_REFUSALS];
     struct handshake_queue *handshakes;
     struct packet control; // for what the acceptor and the dialer send
+    // Gets each such datagram that is not for a node. True: the gate must not send it. May be NULL.
+    bool (*hold)(void *context, uint64_t now_ns, const struct packet *packet);
+    void *hold_context;
     const struct node_security *security;
     struct pacers pacers; // gateways that apply their users' quotas themselves
     uint32_t channels;    // for which gate_grow() has memory

@@ -115,19 +115,69 @@ static void return_held(struct stage_port *stage, struct packet *packet) {
         ring_put(stage->to_consensus_empty, &(void *){packet}, 1);
 }
 
+static uint32_t send_held_frames(struct stage_port *stage, uint64_t now_ns) { // one burst
+    struct packet **packets = stage->held.packets + stage->held.first;
+    uint32_t count =
+        min_u32(min_u32(stage->held.count, PACKET_BURST), STAGE_HELD_PACKETS - stage->held.first);
+    send_packets(stage, now_ns, packets, count);
+    for (uint32_t i = 0; i < count; i++) return_held(stage, packets[i]);
+    stage->held.first = (stage->held.first + count) % STAGE_HELD_PACKETS;
+    stage->held.count -= count;
+    return count;
+}
+
+static bool hold_handshake(void *context, uint64_t now_ns, const struct packet *packet) {
+    struct stage_port *stage = context;
+    struct stage_handshakes *held = stage->handshakes;
+    if (held->count == 0 && !is_congested(stage, now_ns)) return false;
+    bool fits = held->count < STAGE_HELD_HANDSHAKES;
+    count_frames(stage, fits ? STAGE_PORT_COUNT_TX_HELD : STAGE_PORT_COUNT_TX_SHED_CLIENT, 1);
+    if (fits)
+        memcpy(&held->packets[(held->first + held->count++) % STAGE_HELD_HANDSHAKES], packet,
+               offsetof(struct packet, data) + packet->length);
+    stage->held.retry_ns = now_ns + STAGE_HELD_RETRY_NS;
+    return true;
+}
+
+static uint32_t send_held_handshakes(struct stage_port *stage, uint64_t now_ns) { // one burst
+    struct stage_handshakes *held = stage->handshakes;
+    struct packet *packets[PACKET_BURST];
+    uint32_t count = min_u32(held->count, PACKET_BURST);
+    for (uint32_t i = 0; i < count; i++)
+        packets[i] = &held->packets[(held->first + i) % STAGE_HELD_HANDSHAKES];
+    stage->port->ops->tx_burst(stage->port, now_ns, packets, count);
+    held->first = (held->first + count) % STAGE_HELD_HANDSHAKES;
+    held->count -= count;
+    return count;
+}
+
+static bool holds_handshakes(const struct stage_port *stage) {
+    return stage->handshakes != NULL && stage->handshakes->count > 0;
+}
+
+static bool choose_handshakes(struct stage_port *stage) {
+    if (!holds_handshakes(stage)) return false;
+    return stage->handshakes->went_last = stage->held.count == 0 || !stage->handshakes->went_last;
+}
+
+void stage_port_set_gate(struct stage_port *stage, struct gate *gate,
+                         struct stage_handshakes *handshakes) {
+    stage->gate = gate;
+    stage->handshakes = handshakes;
+    gate->hold = hold_handshake;
+    gate->hold_context = stage;
+}
+
+bool stage_port_holds_frames(const struct stage_port *stage) {
+    return stage->held.count > 0 || holds_handshakes(stage);
+}
+
 static uint32_t send_held(struct stage_port *stage, uint64_t now_ns) {
     uint32_t sent = 0;
-    while (stage->held.count > 0 && !is_congested(stage, now_ns)) {
-        struct packet **packets = stage->held.packets + stage->held.first;
-        uint32_t count = min_u32(min_u32(stage->held.count, PACKET_BURST),
-                                 STAGE_HELD_PACKETS - stage->held.first);
-        send_packets(stage, now_ns, packets, count);
-        for (uint32_t i = 0; i < count; i++) return_held(stage, packets[i]);
-        stage->held.first = (stage->held.first + count) % STAGE_HELD_PACKETS;
-        stage->held.count -= count;
-        sent += count;
-    }
-    if (stage->held.count > 0) stage->held.retry_ns = now_ns + STAGE_HELD_RETRY_NS;
+    while (stage_port_holds_frames(stage) && !is_congested(stage, now_ns))
+        sent += choose_handshakes(stage) ? send_held_handshakes(stage, now_ns)
+                                         : send_held_frames(stage, now_ns);
+    if (stage_port_holds_frames(stage)) stage->held.retry_ns = now_ns + STAGE_HELD_RETRY_NS;
     return sent;
 }
 
@@ -142,7 +192,7 @@ uint32_t stage_port_send(struct stage_port *stage, uint64_t now_ns) {
         taken += count;
         note_time(stage, packets, count);
         if (stage->held.copies.free_count < count) (void)send_held(stage, now_ns);
-        if (stage->held.count > 0 || is_congested(stage, now_ns))
+        if (stage_port_holds_frames(stage) || is_congested(stage, now_ns))
             count = hold_for_clients(stage, packets, count);
         if (count == 0) continue;
         send_packets(stage, now_ns, (struct packet *const *)packets, count);
@@ -153,7 +203,7 @@ uint32_t stage_port_send(struct stage_port *stage, uint64_t now_ns) {
 
 // This stage's own answers to clients don't wait for a congested port. A client asks again anyway.
 static bool may_answer(struct stage_port *stage, uint64_t now_ns) {
-    if (stage->held.count == 0 && !is_congested(stage, now_ns)) return true;
+    if (!stage_port_holds_frames(stage) && !is_congested(stage, now_ns)) return true;
     count_frames(stage, STAGE_PORT_COUNT_TX_SHED_CLIENT, 1);
     return false;
 }
@@ -358,7 +408,7 @@ static bool admit_frame(struct stage_port *stage, uint64_t now_ns, struct packet
     if (frame->flags & WIRE_FRAME_NARROW && frame->source == 0) packet->endpoint |= ENDPOINT_NARROW;
     count_frames(stage, STAGE_PORT_COUNT_FRAMES, 1);
     if (stage->held.count > 0 && frame->source == 0 && awaits_held_answer(stage, packet)) {
-        count_frames(stage, STAGE_PORT_COUNT_TX_SHED_CLIENT, 1);
+        count_frames(stage, STAGE_PORT_COUNT_RX_REPEATS, 1);
         return false;
     }
     bool is_paced = first->type == WIRE_PACED && take_pacing(stage, packet, account);

@@ -17,6 +17,7 @@
 
 #define CLUSTER        7u
 #define CLIENT         wire_endpoint_encode(0x0a000009, 999)
+#define MEMBER         wire_endpoint_encode(0x0a000002, 999)
 #define RELAYED_CLIENT wire_endpoint_encode(0x0a00000a, 999)
 
 static struct {
@@ -30,6 +31,8 @@ static struct {
     uint32_t sent;
     uint64_t sender; // 0: CLIENT
     bool congested;
+    bool is_slow; // each burst congests the port
+    struct node_memory memory;
     uint32_t next; // number of the next frame for a client that the port expects, if it is not 0
 } f;
 
@@ -48,6 +51,7 @@ static uint32_t send(struct port *port, uint64_t now_ns, struct packet *const *p
     (void)port, (void)now_ns;
     f.out = *packets[count - 1];
     f.sent += count;
+    f.congested |= f.is_slow;
     for (uint32_t i = 0; i < count && f.next != 0; i++)
         assert_int_equal(packets[i]->length, f.next++);
     return count;
@@ -239,6 +243,8 @@ static void a_question_whose_answer_waits_gets_no_second_one(void **state) {
     assert_int_equal(rte_ring_count(f.stage.to_consensus), 0);
     ask_watch(8);
     assert_int_equal(rte_ring_count(f.stage.to_consensus), 1);
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_RX_REPEATS], 1);
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_TX_SHED_CLIENT], 0); // nothing is lost
 }
 
 static void refusals_do_not_fill_a_congested_port(void **state) {
@@ -247,6 +253,64 @@ static void refusals_do_not_fill_a_congested_port(void **state) {
     arrive(0, f.stage.group);
     assert_int_equal(f.sent, 0);
     assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_TX_SHED_CLIENT], 1);
+}
+
+static int begin_with_gate(void **state) {
+    static struct handshake_queue queue;
+    static struct node_options options;
+    char error[256];
+    if (begin(state) != 0) return -1;
+    options = (struct node_options){.port = &f.port, .id = 1, .security.handshakes = &queue};
+    struct stage_handshakes *held = node_memory_take(&f.memory, sizeof *held, error);
+    struct gate *gate = gate_open(&options, &f.memory, error);
+    if (held == NULL || gate == NULL) return -1;
+    stage_port_set_gate(&f.stage, gate, held);
+    gate->accepts_open = true;
+    gate->dialer.peers[gate->dialer.link_count++] = (struct dialer_peer){MEMBER, 2};
+    return 0;
+}
+
+static int end_with_gate(void **state) {
+    gate_close(f.stage.gate);
+    node_memory_return_all(&f.memory);
+    return end(state);
+}
+
+static void knock(uint64_t from, uint64_t id) { // the gate answers with a cookie
+    *(struct sealed_cookie *)f.in.data = (struct sealed_cookie){sealed_head(SEALED_KNOCK, id)};
+    f.in.length = sizeof(struct sealed_cookie);
+    f.in.endpoint = from;
+    f.waits = true;
+    stage_port_poll(&f.stage, 1);
+}
+
+static void only_the_handshakes_of_clients_wait_for_a_congested_port(void **state) {
+    knock(CLIENT, 1);
+    assert_int_equal(f.sent, 1);
+    f.congested = true;
+    for (uint32_t id = 1; id <= STAGE_HELD_HANDSHAKES + 3; id++) knock(CLIENT, id);
+    assert_true(f.sent == 1 && stage_port_holds_frames(&f.stage));
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_TX_SHED_CLIENT], 3);
+    knock(MEMBER, 1);
+    assert_true(f.sent == 2 && f.out.endpoint == MEMBER);
+    f.congested = false;
+    assert_int_equal(stage_port_send(&f.stage, 2), STAGE_HELD_HANDSHAKES);
+    assert_int_equal(sealed_kind_of(f.out.data, f.out.length), SEALED_COOKIE);
+    assert_int_equal(((const struct sealed_head *)f.out.data)->id, STAGE_HELD_HANDSHAKES);
+    assert_true(f.out.endpoint == CLIENT && !stage_port_holds_frames(&f.stage));
+}
+
+static void handshakes_and_replies_alternate(void **state) {
+    f.congested = f.is_slow = true;
+    for (uint32_t i = 1; i <= STAGE_HELD_HANDSHAKES; i++) knock(CLIENT, i);
+    for (uint32_t i = 1; i <= STAGE_HELD_COPIES; i++) hand_over(0, 0, WIRE_REPLY, 200);
+    stage_port_send(&f.stage, 1);
+    assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_TX_SHED_CLIENT], 0);
+    for (uint32_t burst = 0; burst < 6; burst++) {
+        f.congested = false;
+        assert_int_equal(stage_port_send(&f.stage, 2), PACKET_BURST);
+        assert_int_equal(f.out.length, burst % 2 ? 200 : sizeof(struct sealed_cookie));
+    }
 }
 
 // How many such requests pass at one moment.
@@ -345,6 +409,10 @@ SUITE(stage_port) {
         cmocka_unit_test_setup_teardown(refusals_do_not_fill_a_congested_port, begin, end),
         cmocka_unit_test_setup_teardown(a_question_whose_answer_waits_gets_no_second_one, begin,
                                         end),
+        cmocka_unit_test_setup_teardown(only_the_handshakes_of_clients_wait_for_a_congested_port,
+                                        begin_with_gate, end_with_gate),
+        cmocka_unit_test_setup_teardown(handshakes_and_replies_alternate, begin_with_gate,
+                                        end_with_gate),
         cmocka_unit_test(nothing_takes_the_place_of_a_renewal_or_its_session),
         cmocka_unit_test_setup_teardown(halves_cannot_name_another_sender, begin, end),
         cmocka_unit_test_setup_teardown(only_a_valid_frame_protects_its_address, begin, end),
