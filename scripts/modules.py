@@ -74,7 +74,8 @@ MODULES: dict[str, tuple[str, str]] = {
                           "registry_warnings.def", "protocol/wire"),
     "protocol/backup": ("backup_format.h", ""),
     "security": ("acceptor.h authority.h cleanup.h dialer.h gateway_identity.h handshake.h handshake_queue.h "
-                 "handshaker.h key_file.h key_text.h signer.h renewal.h summary.h tls.h voters.h", "protocol/wire"),
+                 "handshaker.h key_file.h key_text.h libraries.h signer.h renewal.h summary.h tls.h voters.h",
+                 "protocol/wire"),
     "monitor/counters": ("descriptions.h", "protocol/wire"),
     "monitor/health": ("health.h", "protocol/wire protocol/registry"),
     "monitor/http": ("http.h", "protocol/wire protocol/names"),

@@ -1,5 +1,6 @@
 // Sets which CAs a listener trusts for client certificates. See serve_private.h.
-#define OPENSSL_SUPPRESS_DEPRECATED // as in security/libraries.h
+#include "libraries.h" // before OpenSSL's headers
+
 #include "serve/serve_private.h"
 
 #include "../../security/tls.h"

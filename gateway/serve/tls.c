@@ -1,8 +1,6 @@
 // Loads, configures and reloads the TLS context of listeners. See serve_private.h.
-#define OPENSSL_SUPPRESS_DEPRECATED // as in security/libraries.h
+#include "libraries.h" // before OpenSSL's headers
 
-#include <openssl/err.h>
-#include <openssl/x509v3.h>
 #include <sys/stat.h>
 
 #include "common/metrics.h"

@@ -10,6 +10,10 @@ FILE_LINES, FUNCTION_LINES, COLUMNS = 1000, 70, 100
 COLUMNS_SINCE = "1d3f1e13cb68"  # release 0.6.0; its files may keep their longer comments
 PURE_HEADERS = "assert|limits|stdbool|stdckdint|stddef|stdint|string|xxhash"
 LEVELS_HEADER = "protocol/wire/feature_levels.h"
+RELEASE_HEADERS = {
+    "security/libraries.h": r"\bOPENSSL_(?:SUPPRESS_DEPRECATED|API_COMPAT)\b|# *(?:el)?if.*\bOPENSSL_VERSION_\w+",
+    "dataplane/port/dpdk_releases.h": r"\bRTE_VER(?:SION)?_\w+",
+}
 PRINTS = (
     r"\b(?:stderr|stdout|STD(?:ERR|OUT)_FILENO)\b|\b(?:v?d?printf|puts|putchar|perror|v?syslog|g_print\w*)\("
     r"|<err\.h>"  # warn() and err() by their header, because a file may have a function of that name
@@ -37,6 +41,9 @@ def libraries(tree):
     ):
         advice = f"only the files under [{check}] in scripts/exempt.ini may include it"
         yield from lines_with(tree, tree.files("c", check=check), rf'#include *[<"]{header}\.h[>"]', advice)
+    for header, pattern in RELEASE_HEADERS.items():
+        others = [path for path in tree.files("c") if path != header and not path.startswith("tests/")]
+        yield from lines_with(tree, others, pattern, f"the differences between releases belong in {header}")
 
 
 def printing(tree):

@@ -40,6 +40,9 @@ class Sources(CheckoutTest):
         self.refuses(sources.libraries, "dataplane/new/a.c", "#include <rte_ring.h>", "")
         self.refuses(sources.libraries, "dataplane/node/rings/a.c", "#include <rte_eal.h>", "#include <rte_ring.h>")
         self.refuses(sources.libraries, "dataplane/a.c", "#include <liburing.h>", "")
+        self.refuses(sources.libraries, "gateway/new/a.c", "#define OPENSSL_SUPPRESS_DEPRECATED", "")
+        self.refuses(sources.libraries, "security/a.c", "#if OPENSSL_VERSION_MAJOR < 4", "f(OPENSSL_VERSION_MAJOR);")
+        self.refuses(sources.libraries, "dataplane/port/a.c", "#if RTE_VER_YEAR > 24", "#if DPDK_SINCE(25, 3)")
 
     def test_printing(self):
         self.refuses(sources.printing, "gateway/new/a.c", 'puts("a");', 'snprintf(a, 1, "a"); // not to stdout')
