@@ -84,6 +84,11 @@ static void describe_failure(int reason, char error[256]) {
         snprintf(error, 256, "DPDK did not start: %s", cause);
     else if (reason == ENOTSUP && dpdk_eal_missing_module() != NULL)
         snprintf(error, 256, "DPDK did not start: %s", dpdk_eal_missing_module());
+    else if (reason == ENODEV)
+        snprintf(error, 256,
+                 "DPDK did not start (%s): its message above says why. Check the names after -a "
+                 "and --vdev in [port] eal, and that their drivers are installed",
+                 rte_strerror(reason));
     else if (reason == EINVAL)
         snprintf(
             error, 256,
@@ -114,8 +119,29 @@ static bool asks_for_help(const char *before, const char *word) {
            (strcmp(before, "--log-level") == 0 && strcmp(word, "help") == 0);
 }
 
-// False: DPDK would end the process.
+// Only DPDK knows all options that take no value. These are the usual ones.
+static bool may_take_value(const char *word) {
+    return word[0] == '-' && strchr(word, '=') == NULL &&
+           strncmp(word, "--no-", strlen("--no-")) != 0 && strcmp(word, "--in-memory") != 0;
+}
+
+// DPDK ignores a word that belongs to no option. So a card without its -a would open all cards.
+static const char *find_stray_word(int count) {
+    for (int i = 1; i < count && strcmp(words[i], "--") != 0; i++)
+        if (words[i][0] != '-' && !may_take_value(words[i - 1])) return words[i];
+    return NULL;
+}
+
+// False: DPDK would end the process, or ignore an argument.
 static bool try_arguments(int count, char error[256]) {
+    const char *stray = find_stray_word(count);
+    if (stray != NULL) {
+        snprintf(error, 256,
+                 "[port] eal has the word \"%.90s\", which belongs to no option: put its option "
+                 "before it, such as -a for a card, or remove it",
+                 stray);
+        return false;
+    }
     char said[DPDK_SAID_BYTES] = "they ask for help";
     bool exits = false;
     for (int i = 1; i < count; i++) exits |= asks_for_help(words[i - 1], words[i]);

@@ -63,6 +63,7 @@ program = executable('test_port_start', 'test_port_start.c', link_args: wraps,
   dependencies: [cmocka, port_dpdk_dep, threads])
 test('port_start', program, suite: 'unit')
 test('port_start_fails', program, args: 'fails', suite: 'unit')
+test('port_start_unknown', program, args: 'unknown', suite: 'unit')
 
 wraps = []
 foreach name : ['rte_eal_init', 'rte_eal_using_phys_addrs', 'rte_devargs_next', 'dlopen']

@@ -76,6 +76,17 @@ static void arguments_that_end_dpdk_do_not_end_the_program(void **state) {
     assert_string_equal(arguments, "");
 }
 
+static void a_word_without_an_option_is_refused(void **state) {
+    static const char *const wrong[] = {"1:0.0", "--in-memory 1:0.0", "-a 2:0.0 1:0.0",
+                                        "--no-huge 1:0.0 -m 96", "--allow=2:0.0 1:0.0"};
+    char error[256];
+    for (size_t i = 0; i < RTE_DIM(wrong); i++) {
+        assert_false(dpdk_eal_start(wrong[i], error));
+        assert_non_null(strstr(error, "\"1:0.0\", which belongs to no option"));
+    }
+    assert_string_equal(arguments, "");
+}
+
 static void a_high_cpu_becomes_lcore_0(void **state) {
     char error[256];
     assert_true(dpdk_eal_start("--no-huge", error));
@@ -110,15 +121,27 @@ static void a_failed_start_names_the_missing_module(void **state) {
     assert_int_equal(cleanups, 0);
 }
 
+static void an_unknown_device_gets_no_advice_on_hugepages(void **state) {
+    char error[256];
+    failure = ENODEV;
+    assert_false(dpdk_eal_start("--vdev net_af_paket0 -m 96", error));
+    assert_non_null(strstr(error, "Check the names after -a and --vdev"));
+}
+
 // DPDK starts only once in a process. With an argument, that start fails.
 int main(int count, char **words) {
     const struct CMUnitTest failing[] = {cmocka_unit_test(a_failed_start_names_the_missing_module)};
+    const struct CMUnitTest unknown[] = {
+        cmocka_unit_test(an_unknown_device_gets_no_advice_on_hugepages)};
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_word_without_an_option_is_refused),
         cmocka_unit_test(arguments_that_end_dpdk_do_not_end_the_program),
         cmocka_unit_test(a_high_cpu_becomes_lcore_0),
         cmocka_unit_test(a_missing_card_names_the_missing_module),
         cmocka_unit_test(dpdk_is_cleaned_up_once),
     };
+    if (count > 1 && strcmp(words[1], "unknown") == 0)
+        return cmocka_run_group_tests(unknown, NULL, NULL);
     return count > 1 ? cmocka_run_group_tests(failing, NULL, NULL)
                      : cmocka_run_group_tests(tests, NULL, NULL);
 }
