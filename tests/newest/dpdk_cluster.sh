@@ -10,6 +10,7 @@ loader=$(echo "$prefix"/lib/ld-linux*)
 link="-Wl,--allow-shlib-undefined,--unresolved-symbols=ignore-in-shared-libs,--dynamic-linker=$loader,--disable-new-dtags,-rpath=$prefix/lib"
 dir=build-dpdk-$(PKG_CONFIG_PATH=$prefix/lib/pkgconfig pkg-config --modversion libdpdk)
 build_targets=dataplane/conclaved build_strictly=yes \
-    build "$dir" "-Dpkg_config_path=$prefix/lib/pkgconfig" "-Dc_link_args=$link" -Ddebug=false -Dbench=false "${@:2}"
+    build "$dir" "-Dpkg_config_path=$prefix/lib/pkgconfig" "-Dc_link_args=$link" -Ddebug=false -Dbench=false \
+    -Doptimization=0 "${@:2}"
 [[ $(ldd "$dir/dataplane/conclaved") == *"$prefix/lib/librte_eal.so"* ]] || die "the node does not use the DPDK in $prefix"
 NEWEST_DPDK_BUILD=$PWD/$dir tests/harness/run.sh "$1" tests/newest/test_dpdk_cluster.py

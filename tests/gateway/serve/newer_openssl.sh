@@ -13,7 +13,7 @@ prefix=${OPENSSL_PREFIX:-$(scripts/newest-library openssl)}
 new=build-openssl probe=tests/gateway/serve/probe_server gateway=gateway/program/conclave-gateway
 security=tests/unit/security/unit_security library=tests/unit/client/unit_library
 build_targets="$probe $gateway $security $library client/conclave dataplane/conclaved python/_conclave.so" \
-    build_strictly=yes build $new "-Dpkg_config_path=$prefix/lib/pkgconfig" -Ddebug=false
+    build_strictly=yes build $new "-Dpkg_config_path=$prefix/lib/pkgconfig" -Ddebug=false -Doptimization=0
 for program in $new/$probe $new/$gateway; do
     [[ $(ldd "$program") == *"$prefix/lib/libssl.so"* ]] || die "$program does not use the OpenSSL in $prefix"
 done
