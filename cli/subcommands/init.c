@@ -164,8 +164,18 @@ static enum exit_status try_once(struct cli *cli, struct founding *founding) {
     return status;
 }
 
+// In containers, the nodes have no names before they run.
+static void await_names(const struct cli *cli, uint64_t until_ms) {
+    uint64_t tell_ms = min_u64(loop_now_ms() + PROGRESS_MS, until_ms);
+    network_await_names(cli_endpoints(cli), tell_ms);
+    if (loop_now_ms() < tell_ms || tell_ms == until_ms) return;
+    output_error("timeout", "Waiting: No endpoint can be resolved yet: %s", cli_endpoints(cli));
+    network_await_names(cli_endpoints(cli), until_ms);
+}
+
 static enum exit_status found_cluster(struct cli *cli, struct founding *founding) {
     uint64_t told_ms = loop_now_ms(), until_ms = told_ms + founding->wait_ms;
+    await_names(cli, until_ms);
     for (;; (void)usleep(ASK_AGAIN_US)) {
         enum exit_status status = try_once(cli, founding);
         if (status != EXIT_WAITED) return status;

@@ -54,4 +54,10 @@ python3 -c 'import socket, time; s = socket.socket(type=socket.SOCK_DGRAM); s.bi
 CLUSTER_PID[8]=$!
 printf 'nameserver 127.0.0.2\nnameserver 127.0.0.1\n' > "$CLUSTER_DIR/resolv.conf"
 expect 0 soon get a -e slow.test:7101,slow.test:7102
+
+say "cluster init waits for names that do not exist yet"
+echo 'hosts: files' > "$CLUSTER_DIR/nsswitch.conf"
+(sleep 1 && echo '127.0.0.1 late.test' >> "$CLUSTER_DIR/hosts") &
+ends_with 8 'exists already' soon cluster init -e late.test:7101,late.test:7102 || die "cluster init: $(cat "$CLUSTER_DIR/said")"
+ends_with 2 'cannot be resolved' soon cluster init -e never.test:7101 --wait 100ms || die "cluster init: $(cat "$CLUSTER_DIR/said")"
 cluster_test_end
