@@ -30,6 +30,7 @@ END
 conclave() { command conclave "$@"; }
 helm() { if [ "$1" = install ]; then command helm "$@" -f small.yaml; else command helm "$@"; fi 2> >(grep -v 'symbolic link' >&2); }
 kubectl() { # exec [-i] POD -- COMMAND... would need a real kubelet
+    [ "$1 $2" != 'rollout status' ] || set -- "$@" --timeout "${CLUSTER_PATIENCE}s" # it would wait for ever
     [ "$1" = exec ] || { command kubectl "$@"; return; }
     [ "$2" != -i ] || shift
     local pod=(exec/"${2/#deploy\/*/${2#deploy/}-}"*)
@@ -43,6 +44,10 @@ follow() { # HEADING [SED-SCRIPT]
 }
 healthy() { eventually "a healthy cluster" quietly admin status --check; }
 rolled_out() { for set in conclave conclave-gateway; do expect 0 kubectl rollout status statefulset/$set; done; healthy; }
+rollout_has_begun() {
+    kubectl wait statefulset/conclave --timeout 5m \
+        --for "jsonpath={.status.observedGeneration}=$(kubectl get statefulset/conclave -o 'jsonpath={.metadata.generation}')"
+}
 addresses() { kubectl get pods -l "app.kubernetes.io/component in ($1)" -o jsonpath='{range .items[*]}{.status.podIP}{"\n"}{end}'; }
 
 # ---------------------------------------------------------------- the client
@@ -92,7 +97,7 @@ begin() {
 }
 
 count_of() { grep -c "$@" || true; } # ARGUMENT of grep...
-has_more() { [ "$(count_of "${@:2}")" -gt "$1" ]; } # COUNT ARGUMENT of grep...
+has_more() { [ "0$(count_of "${@:2}")" -gt "$1" ]; } # COUNT ARGUMENT of grep...
 is_ready() { quietly kubectl wait --for condition=Ready "pod/$1" --timeout 1s; }
 cut_off() { # POD: replaces it with one that runs, but reaches no other
     local failures
@@ -124,7 +129,11 @@ story_restarts() {
     expect 0 kubectl delete pods -l app.kubernetes.io/component=node --grace-period 1
     eventually "the nodes to refuse" ends_with 13 'cluster init' admin status --check
     expect 0 helm rollback conclave 1
+    rollout_has_begun # but it stands still while no node is ready
+    expect 0 kubectl delete pods -l app.kubernetes.io/component=node --grace-period 1
     eventually "the nodes to refuse again" ends_with 13 'cluster init' admin status --check
+    expect 0 kubectl get pods conclave-{1,2,3} -o yaml
+    lacks 'keys = 2000000' said || die "a node does not have the files of the installation"
     eventually "a new cluster" quietly admin cluster init
     expect 10 admin get team-a/etcd
 }
@@ -247,8 +256,7 @@ story_release() {
 
 # After an upgrade, the StatefulSet replaces pod 3. Here the command misses that pod, which is back before pod 1 has gone.
 while_pod_3_is_replaced() { # COMMAND...
-    kubectl wait statefulset/conclave --timeout 5m \
-        --for "jsonpath={.status.observedGeneration}=$(kubectl get statefulset/conclave -o 'jsonpath={.metadata.generation}')"
+    rollout_has_begun
     kill -STOP $controllers
     kubectl delete pod conclave-3 --ignore-not-found
     kubectl patch pod conclave-1 -p '{"metadata": {"finalizers": ["example.com/slow"]}}'
