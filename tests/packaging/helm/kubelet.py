@@ -8,9 +8,11 @@ import base64
 import faulthandler
 import http.client
 import json
+import os
 import ssl
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -21,17 +23,44 @@ DOMAIN = "default.svc.cluster.local"
 CORE, CERTIFICATES = "/api/v1/namespaces/default/", "/apis/cert-manager.io/v1/namespaces/default/"
 KINDS = {kind: CORE for kind in ("pods", "services", "secrets", "configmaps", "persistentvolumeclaims")}
 KINDS.update(certificates=CERTIFICATES, issuers=CERTIFICATES)
-server = http.client.HTTPSConnection("127.0.0.1", 6443, context=ssl._create_unverified_context())
+LOGIN = {"Authorization": "Bearer secret"}
+STEP_S, RESTART_S = 0.2, 2
 objects = {}  # by kind and name
+outdated = threading.Event()  # whether `objects` must be read again
+
+
+def connect():
+    return http.client.HTTPSConnection("127.0.0.1", 6443, context=ssl._create_unverified_context())
+
+
+server = connect()
 
 
 def call(method, path, body=None):
     kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
-    server.request(method, path, body and json.dumps(body), {"Authorization": "Bearer secret", "Content-Type": kind})
+    server.request(method, path, body and json.dumps(body), {**LOGIN, "Content-Type": kind})
     with server.getresponse() as response:
         answer = json.load(response)
     assert response.status < 300 or response.status in (404, 409), answer
+    if method != "GET":
+        outdated.set()
     return answer
+
+
+def list_of(kind):
+    return KINDS[kind] + kind + "?fieldSelector=" + ("type!=helm.sh/release.v1" if kind == "secrets" else "")
+
+
+def watch(kind):
+    """An event only causes new lists. Those of all kinds, so that no pod is newer than what it needs."""
+    connection = connect()
+    while True:
+        connection.request("GET", list_of(kind) + "&watch=true", headers=LOGIN)
+        with connection.getresponse() as response:
+            assert response.status == 200, response.read()
+            outdated.set()
+            for _ in response:
+                outdated.set()
 
 
 def field_of(pod, reference):
@@ -185,7 +214,9 @@ class Pod:
                     return "Failed"
                 if status == 0 and (container is not main or policy != "Always"):
                     break
-                yield
+                due = time.monotonic() + RESTART_S
+                while time.monotonic() < due and not self.is_deleted:
+                    yield
         return "Failed" if self.is_deleted else "Succeeded"
 
     def live(self):
@@ -221,16 +252,25 @@ def hosts_lines(pods):
                     yield f"{pod.sandbox.address} {pod.spec['hostname']}.{name}.{DOMAIN}\n"
 
 
-def step(pods):
-    for kind, path in KINDS.items():
-        query = "?fieldSelector=type!=helm.sh/release.v1" if kind == "secrets" else ""
-        objects[kind] = {item["metadata"]["name"]: item for item in call("GET", path + kind + query)["items"]}
+def read_objects():
+    outdated.clear()
+    for kind in KINDS:
+        objects[kind] = {item["metadata"]["name"]: item for item in call("GET", list_of(kind))["items"]}
+
+
+def serve_certificates_and_claims():
     for secret in issuer.secrets_to_write(objects["certificates"], objects["issuers"], objects["secrets"]):
         name = secret["metadata"]["name"]
         call(*(("PUT", f"{CORE}secrets/{name}") if name in objects["secrets"] else ("POST", f"{CORE}secrets")), secret)
     for name, claim in objects["persistentvolumeclaims"].items():
         if claim["status"]["phase"] == "Pending":
             call("PATCH", f"{CORE}persistentvolumeclaims/{name}/status", {"status": {"phase": "Bound"}})
+
+
+def step(pods):
+    if outdated.is_set():
+        read_objects()
+        serve_certificates_and_claims()
     for name, pod in list(pods.items()):
         metadata = objects["pods"].get(name, {}).get("metadata", {})
         pod.is_deleted = metadata.get("uid") != pod.uid or "deletionTimestamp" in metadata
@@ -249,11 +289,15 @@ def step(pods):
 def main():
     Path("exec").mkdir()
     make_network()
+    threading.excepthook = lambda failure: (sys.excepthook(*failure[:3]), os._exit(1))
+    for kind in KINDS:
+        threading.Thread(target=watch, args=[kind], daemon=True).start()
+    outdated.wait()
     pods = {}
     while True:
         faulthandler.dump_traceback_later(60, exit=True)
         step(pods)
-        time.sleep(0.5)
+        time.sleep(STEP_S)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../harness/lib.sh"
 . tests/gateway/clients/cache.sh
 ROOT=$PWD CLUSTER_PATIENCE=${HELM_TEST_TIMEOUT:-300} JOBS=()
+export GOGC=400 GOMAXPROCS=1 # the tests run side by side, and this saves CPU time of Kubernetes and Helm
 
 clean() { # STATUS
     local i
@@ -54,13 +55,14 @@ api_server_start() { # BUILD
  "users": [{"name": "test", "user": {"token": "secret"}}],
  "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}
 END
-    background store "$BIN/client/conclave" dev --nodes 1 --etcd-port 2379 --redis-port 0
+    background store "$BIN/client/conclave" dev --nodes 1 --data store --durability memory --etcd-port 2379 --redis-port 0
     background api kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 127.0.0.1 \
         --endpoint-reconciler-type none --service-cluster-ip-range 127.1.0.0/24 --cert-dir certificates \
         --token-auth-file users.csv --authorization-mode RBAC --service-account-issuer test \
-        --service-account-{key,signing-key}-file=accounts.key \
+        --service-account-{key,signing-key}-file=accounts.key --watch-cache=false --enable-priority-and-fairness=false \
         --feature-gates MutatingAdmissionPolicy=true --runtime-config admissionregistration.k8s.io/v1beta1=true # before 1.36
-    eventually "the API server" quietly kubectl get namespace default
+    eventually "the API server" quietly kubectl get --raw /readyz # the controllers would wait for only ten seconds
+    eventually "the namespace" quietly kubectl get namespace default
     expect 0 kubectl label namespace default pod-security.kubernetes.io/{enforce,warn}=restricted
     {
         define_kind cert-manager.io Certificate && define_kind cert-manager.io Issuer
