@@ -147,6 +147,10 @@ static inline struct wire_request *send_add_request(struct wire_writer *writer, 
 void send_finish_datagram(struct engine_requests *requests, struct engine_datagram *datagram,
                           struct wire_writer *writer, uint32_t target);
 
+// ---- question.c
+void question_note_timeout(struct engine_requests *requests, const struct engine_request *question);
+void question_note_stale(struct engine_requests *requests, const struct wire_reply *reply);
+
 // ---- gso.c
 // Call this for each datagram, with its first request, its length, and whether more follow at once.
 // Returns engine_datagram.joins.

@@ -1,12 +1,37 @@
 // Asks a node for the events of a name, and reads the answer.
-#include "requests.h"
+//
+// On a busy link, answers can wait longer than their questions. If the engine just asked again, each
+// answer would come too late, and the link would stay full. A dead node sends no late answer. So
+// such an answer gives the next questions more time, and silence does not.
+#include "private.h"
+
+#define LATE_NS_MAX (5 * SECOND_NS)
+
+void question_note_timeout(struct engine_requests *requests,
+                           const struct engine_request *question) {
+    struct engine_late_answers *late = &requests->late;
+    if (late->sequence != 0 && requests->now_ns - late->sent_ns < LATE_NS_MAX) return;
+    late->sequence = question->wire.sequence;
+    late->sent_ns = question->first_sent_ns;
+}
+
+void question_note_stale(struct engine_requests *requests, const struct wire_reply *reply) {
+    struct engine_late_answers *late = &requests->late;
+    if (late->sequence == 0 || reply->sequence != late->sequence) return;
+    late->sequence = 0;
+    late->extra_ns = min_u64(2 * (requests->now_ns - late->sent_ns), LATE_NS_MAX);
+    late->until_ns = requests->now_ns + late->extra_ns;
+}
+
+static uint64_t usual_answer_timeout_ns(const struct engine_requests *requests) {
+    uint64_t extra_ns = requests->now_ns < requests->late.until_ns ? requests->late.extra_ns : 0;
+    return RETRY_NS_FIRST + round_trip_timeout_ns(requests) + extra_ns;
+}
 
 struct engine_request *watch_ask(struct engine_requests *requests,
                                  const struct watch_question *question, engine_done_fn done,
                                  void *context) {
-    uint64_t answer_timeout_ns = question->answer_timeout_ns;
-    if (answer_timeout_ns == 0)
-        answer_timeout_ns = RETRY_NS_FIRST + round_trip_timeout_ns(requests);
+    uint64_t answer_timeout_ns = question->answer_timeout_ns ?: usual_answer_timeout_ns(requests);
     struct engine_call call = {
         .op = WIRE_OP_FEED,
         .count = question->frames,

@@ -198,6 +198,8 @@ uint32_t request_count_releases(const struct engine_requests *requests) {
 
 static void time_out_request(struct engine_requests *requests, struct engine_request *request) {
     if (request->awaiting) route_silence(requests, request->target, request->last_sent_ns);
+    if (request->awaiting && request->wire.op == WIRE_OP_FEED)
+        question_note_timeout(requests, request);
     // The engine no longer lists what it releases. So nobody would release it again, even if this
     // request was never sent.
     bool releases = request->wire.op == WIRE_OP_RELEASE;

@@ -195,6 +195,13 @@ struct engine_waiting {   // admit.c: the queues of WAITING requests
     struct list for_watch;   // reads that wait for starting_watches
 };
 
+struct engine_late_answers { // question.c
+    uint64_t sequence;       // of a question that has timed out. 0: none
+    uint64_t sent_ns;        // of that question
+    uint64_t extra_ns;       // further time for the answers to questions ...
+    uint64_t until_ns;       // ... that are asked before this moment
+};
+
 struct engine_retry {       // retry.c
     struct list due;        // requests whose next_ns has come
     struct list unanswered; // these three are held back, so as not to flood the leader
@@ -327,6 +334,7 @@ struct engine_requests {
     struct engine_early_copies early;
     struct engine_abandoned abandoned;
     struct engine_gso gso_batch;
+    struct engine_late_answers late;
     struct list to_send[ROUTE_MAX + 1]; // by engine_request.endpoint
     uint32_t for_leader;                // number of OPEN requests that the leader must answer
     struct clist silences[ROUTE_MAX];   // requests that each node has not answered, by silent_ns

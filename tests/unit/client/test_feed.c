@@ -145,6 +145,21 @@ static void a_busy_watch_gets_used_to_a_slow_node(void **state) {
     harness_close(h);
 }
 
+// As behind the queue of a busy link.
+static void late_answers_give_later_questions_more_time(void **state) {
+    struct harness *h = open_watch(11, false);
+    uint64_t usual_ns = h->latency_ns;
+    h->latency_ns = 800 * MS;
+    put_many(h, 1);
+    assert_true(await_events(h, 1) < 5 * SECOND);
+    h->latency_ns = usual_ns;
+    harness_run(h, 10 * SECOND);
+    h->fake.frames_to_loss = 1;
+    put_many(h, 1);
+    assert_true(await_events(h, 2) < 1300 * MS); // the extra time has ended
+    harness_close(h);
+}
+
 static void a_watch_that_falls_behind_the_history_ends(void **state) {
     for (uint32_t mirrors = 0; mirrors < 2; mirrors++) {
         struct harness *h = open_watch(2, mirrors);
@@ -320,6 +335,7 @@ SUITE(client_feed) {
         cmocka_unit_test(a_lost_frame_is_asked_for_soon),
         cmocka_unit_test(a_lost_question_delays_a_busy_watch_briefly),
         cmocka_unit_test(a_busy_watch_gets_used_to_a_slow_node),
+        cmocka_unit_test(late_answers_give_later_questions_more_time),
         cmocka_unit_test(a_watch_that_falls_behind_the_history_ends),
         cmocka_unit_test(a_mirror_hears_of_progress_without_events),
         cmocka_unit_test(a_mirror_follows_the_leader),
