@@ -9,6 +9,9 @@ unterminated_strings = cc.get_supported_arguments('-Wno-unterminated-string-init
 # Optimizing the unit tests themselves takes longer than running them.
 cmocka = declare_dependency(dependencies: dependency('cmocka'),
   compile_args: ['-O0', '-U_FORTIFY_SOURCE', unterminated_strings])
+# Meson lets malloc() fill all memory. That makes the simulator take 40 % longer, and thousands of
+# handles take minutes to open.
+unfilled = {'MALLOC_PERTURB_': '0'}
 python_test = find_program('harness/run.sh')
 subdir('harness')
 subdir('model')

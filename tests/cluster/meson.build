@@ -133,7 +133,7 @@ foreach name, how : {'crowds': ['Quick', 'ci', 12], 'crowds_watches': ['Watches'
     'crowds_floods': ['Floods', 'release', 30]}
   test(name, python_test, args: [meson.project_build_root(), files('test_crowds.py'), how[0]],
     depends: [subnet_programs, conclave_bench], suite: ['cluster', how[1]], is_parallel: how[1] == 'ci',
-    timeout: cluster_timeout, priority: how[2])
+    env: unfilled, timeout: cluster_timeout, priority: how[2])
 endforeach
 test('thread_limit', python_test, args: [meson.project_build_root(), files('test_thread_limit.py')],
   depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 3)

@@ -14,7 +14,7 @@ foreach name, class : {'open': 'Open', 'secure': 'SecureWithGroups', 'bft': 'Byz
     depends: python_needs, suite: ['python', 'ci'], timeout: 300, priority: 25)
 endforeach
 test('python_heavy_leases', python_run, args: [meson.project_build_root(), files('test_heavy_leases.py')],
-  depends: [python_needs, hoarder], suite: ['python', 'release'], is_parallel: false, timeout: 600)
+  depends: [python_needs, hoarder], suite: ['python', 'release'], is_parallel: false, env: unfilled, timeout: 600)
 test('python_promises_old_nodes', find_program('old_nodes.sh'), args: meson.project_build_root(), depends: python_needs,
   suite: ['python', 'ci'], is_parallel: false, timeout: 900, priority: 10)
 # The tests of the last release, unchanged, with the present package.

@@ -16,9 +16,7 @@ sim_sources = adversary_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c
 sim_wraps = adversary_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_resume,--wrap=machine_query,--wrap=machine_apply_packed,--wrap=machine_snapshot_begin,--wrap=snapshot_take_begin,--wrap=snapshot_submit,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain,--wrap=task_take_numbers,--wrap=service_propose_level,--wrap=service_on_notice'
 sim = executable('sim', 'main.c', sim_sources, link_args: sim_wraps,
   link_with: checkers, include_directories: [inc_test_disk], dependencies: [model_dep, node_dep, engine_dep, recovery_dep])
-# Meson lets malloc() fill all memory, which makes a run take 40 % longer. Only the tests that
-# compare two runs need that, to notice memory that was not initialized.
-unfilled = {'MALLOC_PERTURB_': '0'}
+# Only the tests that compare two runs need filled memory, to notice what was not initialized.
 # A hundred runs take about 10 s on one core. Sanitizers make each run five times slower.
 first = get_option('b_sanitize') == 'none' ? 100 : 20
 last = get_option('b_sanitize') == 'none' ? 900 : 100
