@@ -21,6 +21,9 @@ foreach name : ['crowd', 'kept', 'large', 'snapshot']
   executable(name, 'workloads' / name + '.c', dependencies: workload_deps)
 endforeach
 executable('language_c', 'languages/c/main.c', dependencies: workload_deps)
+if hiredis.found()
+  executable('language_redis', 'languages/c/redis.c', dependencies: [workload_deps, hiredis])
+endif
 standby = executable('standby', 'workloads/standby.c', link_with: load_lib, dependencies: load_deps)
 growth_client = executable('growth_client', 'workloads/growth.c', link_with: load_lib, dependencies: load_deps)
 foreach name : 'etcd' in load_drivers ? ['conclave', 'etcd'] : ['conclave']

@@ -15,32 +15,17 @@ from typing import Any
 NODES = (1, 2, 3)
 TIMEOUT_S = 120
 ROOT = Path(__file__).resolve().parents[2]
-SHELL = """set -e; . scripts/lib.sh; . scripts/cluster.sh; trap 'cluster_remove 2> /dev/null' EXIT
-    while read -r command; do eval "$command"; echo "$answer"; answer=; done"""
+SERVE = 'while read -r command; do eval "$command"; echo "$answer"; answer=; done'
 
 
 class Failure(Exception):
     """The measurement cannot continue. The message says why."""
 
 
-class LocalCluster:
-    def __init__(self, build: Path, durability: str, needs: dict[str, int]) -> None:
-        """`needs` has the lowest acceptable value of some [limits]. `raised` lists those above the default."""
-        self.build = build
-        self.pids: dict[int, int] = {}
-        variables = {**os.environ, "BIN": str(build.resolve()), "CLUSTER_DEFAULTS": "1", "CLUSTER_NODES": "3"}
-        self.shell = subprocess.Popen(["bash", "-c", SHELL], cwd=ROOT, env=variables, text=True,
-                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.endpoints = self.run(f"cluster_init udp {durability}; answer=$ENDPOINTS")
-        self.endpoint = dict(zip(NODES, self.endpoints.split(",")))
-        self.folder = Path(self.run("answer=$CLUSTER_DIR"))
-        defaults = configparser.ConfigParser()
-        check = [build / "dataplane/conclaved", "--config", self.folder / "node1.ini", "--check"]
-        defaults.read_string(subprocess.check_output(check, text=True))
-        self.raised = {key: least for key, least in needs.items() if least > defaults.getint("limits", key)}
-        for node in NODES:
-            with (self.folder / f"node{node}.ini").open("a") as file:
-                file.writelines(["[limits]\n", *(f"{key} = {value}\n" for key, value in self.raised.items())])
+class Shell:
+    def __init__(self, setup: str, **variables: str) -> None:
+        self.shell = subprocess.Popen(["bash", "-c", f"set -e; . scripts/lib.sh; {setup}; {SERVE}"], cwd=ROOT, text=True,
+                                      env=os.environ | variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def run(self, command: str) -> str:
         """Runs a line in the shell, and returns its variable `answer`."""
@@ -52,6 +37,25 @@ class LocalCluster:
     def close(self) -> None:
         with suppress(BrokenPipeError):
             self.shell.communicate()
+
+
+class LocalCluster(Shell):
+    def __init__(self, build: Path, durability: str, needs: dict[str, int]) -> None:
+        """`needs` has the lowest acceptable value of some [limits]. `raised` lists those above the default."""
+        self.build = build
+        self.pids: dict[int, int] = {}
+        super().__init__(". scripts/cluster.sh; trap 'cluster_remove 2> /dev/null' EXIT",
+                         BIN=str(build.resolve()), CLUSTER_DEFAULTS="1", CLUSTER_NODES="3")
+        self.endpoints = self.run(f"cluster_init udp {durability}; answer=$ENDPOINTS")
+        self.endpoint = dict(zip(NODES, self.endpoints.split(",")))
+        self.folder = Path(self.run("answer=$CLUSTER_DIR"))
+        defaults = configparser.ConfigParser()
+        check = [build / "dataplane/conclaved", "--config", self.folder / "node1.ini", "--check"]
+        defaults.read_string(subprocess.check_output(check, text=True))
+        self.raised = {key: least for key, least in needs.items() if least > defaults.getint("limits", key)}
+        for node in NODES:
+            with (self.folder / f"node{node}.ini").open("a") as file:
+                file.writelines(["[limits]\n", *(f"{key} = {value}\n" for key, value in self.raised.items())])
 
     def data(self, node: int) -> Path:
         return self.folder / f"data{node}"

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 import compare
-import languages
 import report
 from page_blocks import render
 from tables import markdown
@@ -43,8 +42,8 @@ def failover_table(results: Path) -> str:
 
 def report_of(part: str, results: Path) -> str:
     lines = saved_lines(results / f"{part}.jsonl")
-    if part in ("compare", "languages"):
-        return (compare if part == "compare" else languages).section(lines)
+    if part == "compare":
+        return compare.section(lines)
     if part in ("many", "standby"):
         with redirect_stdout(io.StringIO()) as text:
             getattr(report, part)(lines)

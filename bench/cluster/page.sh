@@ -4,7 +4,7 @@
 # Each benchmark runs as a process of its own, so that its failure does not end the others. The names of a part's files
 # in $PAGE_RESULTS begin with the name of the part. page.py copies their figures into the data file of the page.
 
-PAGE_PARTS="compare many standby conditions kept failover hops tail"
+PAGE_PARTS="compare features many standby conditions kept failover hops tail"
 
 # page_run "OPTION..." BENCHMARK...: passes on those of these options that `page` has got.
 page_run() {
@@ -67,6 +67,7 @@ page_measure() { # PART
     compare) page_comparison compare "--rounds --seconds" --brief --memif --no-page ;;
     many) page_comparison many "--rounds --seconds" ;;
     standby) page_comparison standby --kills ;;
+    features) page_table features "--rounds --seconds" features ;;
     failover) page_failovers ;;
     kept | hops) page_table "$1" --rounds "$1" ;;
     conditions) page_table_of_each_durability conditions "--rounds --seconds" ;;

@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import Any
 
 from compare import TIERS
+from features_report import HEAD as FEATURES_HEAD
 from plot import TITLES, bar_chart, latency_plot
 from tables import markdown, replace_block
 
@@ -26,8 +27,6 @@ SENTENCES = {
     "kept": "A pair on a kept lock took {Operation|acquire and release of a kept lock|Microseconds} µs. "
     "Acquiring a lock that another client keeps took {Operation|acquire of a lock that another client keeps|"
     "Multiple of an ordinary acquire} times as long as an ordinary acquire.",
-    "languages": "C took {Client|C, microseconds|Shared} µs. As a multiple of that, C++ took {Client|C++ / C|Shared}, "
-    "Rust {Client|Rust / C|Shared}, Java {Client|Java / C|Shared} and Go {Client|Go / C|Shared}.",
     "bft": "A durable put took {disk|bft|one put, us} µs, and {disk|raft|one put, us} µs with Raft. With 512 in "
     "flight, the cluster reached {disk|bft|puts/s} puts a second, and {disk|raft|puts/s} with Raft.",
     "hops": "Conclave's own code took {One acquire, us|**Own share**, measured|Warm caches} µs for an acquire with "
@@ -60,11 +59,29 @@ def title(row: str) -> str:
     return TITLES.get(name, name).replace("conclave", "Conclave") + (event and f": {event}")
 
 
-def block(name: str, part: Any) -> str:
+def features_table(part: Any) -> str:
+    """A line for each feature. The part's rows begin with the worst ratio, and so do these."""
+    table = FEATURES_HEAD[0]
+    worst: dict[str, str] = {}
+    for row in rows_of(part, table):
+        feature, _, interface = row.partition(": ")
+        worst.setdefault(feature, f"{cell(part, table, row, 'Ratio')}, {interface}")
+    rows = [["Feature", "C, µs", "etcd, µs", "Ratio", "Worst ratio"]]
+    for feature, words in worst.items():
+        in_c = (cell(part, table, f"{feature}: C", key) for key in ("Conclave, us", "etcd, us", "Ratio"))
+        rows.append([feature, *in_c, words])
+    return markdown(rows)
+
+
+def figures_table(name: str, part: Any) -> str:
     first, *columns = TABLES.get(name, [""])
     names = {row: title(row) for _, table, _ in columns for row in rows_of(part, table) if not re.search(LEFT_OUT, row)}
     rows = [[names[row], *(cell(part, table, row, key) for _, table, key in columns)] for row in names]
-    table = markdown([[first, *(column[0] for column in columns)], *rows]) if rows else ""
+    return markdown([[first, *(column[0] for column in columns)], *rows]) if rows else ""
+
+
+def block(name: str, part: Any) -> str:
+    table = features_table(part) if name == "features" else figures_table(name, part)
     figures = [table, sentence(name, part)] if part["tables"] else ["Not measured in this run."]
     return "\n\n".join(filter(None, [*figures, *part["notes"]]))
 

@@ -41,6 +41,7 @@ test('bench_floor_pairs', find_program('json.sh'),
 test('bench_compare', find_program('python3'),
   args: [files('compare.py'), meson.project_source_root() / 'bench/cluster'],
   suite: ['unit', 'ci'])
+test('bench_features', find_program('python3'), args: ['-B', files('test_features.py')], suite: ['unit', 'ci'])
 test('bench_page', find_program('python3'), args: [files('page.py'), meson.project_source_root()],
   suite: ['manual', 'ci'])
 test('bench_options', find_program('python3'), args: [files('options.py'), meson.project_source_root()],

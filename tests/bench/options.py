@@ -22,7 +22,7 @@ BENCHMARKS = {
     "soak": "--minutes 1 --only memory --split",
     "leases": "",
     "library": "--in-flight 1,16 --mix lock --only disk --rounds 1 --seconds 1 --memif --split",
-    "languages": "--rounds 1 --languages go --no-page --json file",
+    "features": "--rounds 1 --seconds 1 --features lock --interfaces go --json file --markdown file",
     "bft": "--rounds 1 --only disk",
     "sealed": "--part crowd --rounds 1 --mix lock --administrator --clients 1",
     "return": "--clients 1 --rounds 1 --signal TERM --early --open --remove --seconds 1 --nodes-from .",

@@ -3,7 +3,6 @@ test('manual_promises', find_program('test_promises.py'), args: meson.project_bu
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: ['manual', 'ci'])
 test('manual_rules', find_program('test_pages.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: ['manual', 'ci'])
 test('manual_byzantine_rules', find_program('test_byzantine_rules.py'), suite: ['manual', 'ci'])
-test('manual_languages_block', find_program('test_languages_block.py'), suite: ['manual', 'ci'])
 test('manual_wire', python_test, args: [meson.project_build_root(), files('test_wire.py')],
   depends: [conclave_cli, conclaved], suite: ['manual', 'ci'], timeout: 300)
 if gateway

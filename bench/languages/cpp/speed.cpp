@@ -1,100 +1,111 @@
-// For ./scripts/bench languages. bench/cluster/languages.sh describes the modes.
-//
-//     CONCLAVE_ENDPOINTS=... speed shared|polled|rate|kept COUNT
+// The driver for C++: see bench/languages/README.md.
 #include <conclave.hpp>
 
-#include <sched.h>
-
 #include <algorithm>
+#include <future>
+#include <iostream>
 
 namespace {
 
-constexpr std::size_t overlapping_locks = 256;
-constexpr int batches = 10;
+namespace txn = Conclave::txn;
+using std::chrono::nanoseconds;
 
-// Each loop takes its own lock and releases it, again and again.
-class Loops {
-  public:
-    explicit Loops(std::size_t locks) {
-        for (std::size_t i = 0; i < locks; i++) names_.push_back("bench/cpp/" + std::to_string(i));
+constexpr std::size_t samples_max = 100'000, listed_keys = 1000;
+const std::string small(16, 'v');
+
+struct Request {
+    std::string operation;
+    std::size_t size;
+    double seconds;
+
+    nanoseconds median(auto step) const {
+        std::vector<nanoseconds> samples;
+        auto now = std::chrono::steady_clock::now();
+        const auto end = now + std::chrono::duration<double>(seconds);
+        do {
+            const auto began = now;
+            step();
+            now = std::chrono::steady_clock::now();
+            samples.push_back(now - began);
+        } while (now < end && samples.size() < samples_max);
+        std::ranges::sort(samples);
+        return samples[samples.size() / 2];
     }
-
-    void operator()(std::size_t pairs) {
-        unstarted_ = unfinished_ = pairs;
-        for (const std::string &name : names_) start_pair(name);
-        while (unfinished_ > 0) {
-            const std::size_t before = results_;
-            client_.poll().value();
-            if (results_ == before) sched_yield();
-        }
-    }
-
-  private:
-    void start_pair(const std::string &name) {
-        if (unstarted_ == 0) return;
-        unstarted_--;
-        auto release = [this, &name](Conclave::Result<Conclave::Lock> lock) {
-            results_++;
-            auto finish = [this, &name](const Conclave::Result<void> &released) {
-                released.value();
-                results_++;
-                unfinished_--;
-                start_pair(name);
-            };
-            lock->release(finish).value();
-        };
-        client_.try_lock(name, options_, release).value();
-    }
-
-    static Conclave::ClientOptions strict() {
-        Conclave::ClientOptions options;
-        options.on_exception = [](const std::exception_ptr &) { std::terminate(); };
-        return options;
-    }
-
-    Conclave::PolledClient client_ = Conclave::PolledClient::open(strict()).value();
-    const Conclave::LockOptions options_;
-    std::vector<std::string> names_;
-    std::size_t unstarted_ = 0, unfinished_ = 0, results_ = 0;
 };
 
-template <class Pairs> double mean_ns(Pairs &pairs, std::size_t count) {
-    const auto began = std::chrono::steady_clock::now();
-    pairs(count);
-    const std::chrono::duration<double, std::nano> time = std::chrono::steady_clock::now() - began;
-    return time.count() / static_cast<double>(count);
+nanoseconds hold(Conclave::Client &client) {
+    std::promise<nanoseconds> lost;
+    auto lock = client.lock("held").value();
+    lock.when_lost([&](const Conclave::Error &) {
+        lost.set_value(std::chrono::system_clock::now().time_since_epoch());
+    });
+    std::cout << 0 << std::endl;
+    return lost.get_future().get();
 }
 
-template <class Pairs> double measure(std::string_view mode, Pairs pairs, std::size_t count) {
-    pairs(count / 4 + 1); // warms up
-    if (mode == "rate") return mean_ns(pairs, count);
-    std::vector<double> samples(mode == "kept" ? batches : count);
-    for (double &sample : samples) sample = mean_ns(pairs, mode == "kept" ? count : 1);
-    std::sort(samples.begin(), samples.end());
-    return samples[mode == "kept" ? 0 : count / 2];
+nanoseconds fence(Conclave::Client &client, const Request &request) {
+    std::vector<Conclave::Lock> locks;
+    Conclave::Transaction fenced;
+    for (std::size_t i = 0; i < request.size; i++)
+        fenced.when(
+            txn::held(locks.emplace_back(client.lock("fence/" + std::to_string(i)).value())));
+    fenced.then(txn::put("key", small));
+    const auto options = Conclave::PutOptions().if_token(locks.at(0));
+    const auto time = request.size == 1
+                          ? request.median([&] { client.put("key", small, options).value(); })
+                          : request.median([&] { client.commit(fenced).value(); });
+    for (auto &lock : locks) lock.release().value();
+    return time;
 }
 
-double measure(std::string_view mode, std::size_t count) {
-    if (mode == "polled") return measure(mode, Loops(1), count);
-    if (mode == "rate") return measure(mode, Loops(overlapping_locks), count);
-    auto client = Conclave::Client::open().value();
-    Conclave::LockOptions options;
-    if (mode == "kept") options.keep();
-    auto blocking = [&](std::size_t pairs) {
-        for (; pairs > 0; pairs--) {
-            auto lock = client.try_lock("bench/cpp", options);
-            lock->release().value();
-        }
-    };
-    return measure(mode, blocking, count);
+nanoseconds serve(Conclave::Client &client, const Request &request) {
+    const std::string &name = request.operation;
+    const std::string value(request.size, 'v');
+    const std::string prefix = "list/" + std::to_string(request.size) + "/";
+    if (name == "hold") return hold(client);
+    if (name == "fence") return fence(client, request);
+    if (name == "put") return request.median([&] { client.put("key", value).value(); });
+    if (name == "get") return request.median([&] { client.get("key").value().value(); });
+    if (name == "lock" || name == "kept") {
+        Conclave::LockOptions options;
+        if (name == "kept") options.keep();
+        return request.median([&] { client.lock(name, options).value().release().value(); });
+    }
+    if (name == "cas")
+        return request.median([&] {
+            const std::uint64_t seen = client.get("key").value().value().modified;
+            client.put("key", value, Conclave::PutOptions().if_revision(seen)).value();
+        });
+    if (name == "txn")
+        return request.median([&] {
+            Conclave::Transaction puts;
+            for (std::size_t i = 0; i < request.size; i++)
+                puts.then(txn::put("txn/" + std::to_string(i), small));
+            client.commit(puts).value();
+        });
+    if (name == "list")
+        return request.median([&] {
+            if (client.keys(prefix).value().entries.size() != listed_keys)
+                throw std::runtime_error("the list lacks keys");
+        });
+    if (name == "delete")
+        return request.median([&] {
+            client.commit(Conclave::Transaction().then(txn::erase_prefix(prefix))).value();
+        });
+    if (name == "watch") {
+        auto changes = client.watch("watched").value();
+        return request.median([&] {
+            client.put("watched", small).value();
+            changes.next().value();
+        });
+    }
+    return nanoseconds(-1);
 }
 
 } // namespace
 
-int main(int argc, char **argv) {
-    const std::string_view mode = argc == 3 ? argv[1] : "";
-    const long count = argc == 3 ? std::atol(argv[2]) : 0;
-    if (count < 1 || (mode != "shared" && mode != "polled" && mode != "rate" && mode != "kept"))
-        return std::fputs("usage: speed shared|polled|rate|kept COUNT\n", stderr), 2;
-    std::printf("{\"ns\": %.1f}\n", measure(mode, static_cast<std::size_t>(count)));
+int main() {
+    auto client = Conclave::Client::open().value();
+    for (Request request; std::cin >> request.operation >> request.size >> request.seconds;)
+        std::cout << serve(client, request).count() << std::endl;
 }

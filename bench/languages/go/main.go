@@ -1,68 +1,69 @@
-// For ./scripts/bench languages: the time for a lock and its release with the Go client.
-// bench/cluster/languages.sh describes the modes.
-//
-//	CONCLAVE_ENDPOINTS=... speed shared|kept COUNT
+// What the drivers in Go share: see bench/languages/README.md. With conclave.go, this is the driver
+// for Conclave, and with etcd.go the one for etcd.
 package main
 
 import (
 	"context"
 	"fmt"
 	"log"
-	"os"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
-
-	conclave "conclave.example/conclave.git/bindings/go"
 )
 
-const batches = 10 // of the mode "kept"
+const (
+	samplesMax = 100_000
+	listedKeys = 1000
+)
 
-func meanNs(client *conclave.Client, keep time.Duration, pairs int) float64 {
-	ctx, began := context.Background(), time.Now()
-	for range pairs {
-		lock, err := client.TryLock(ctx, "bench/go", conclave.Keep(keep))
-		if err == nil {
-			err = lock.Unlock()
-		}
-		if err != nil {
-			log.Fatal(err)
-		}
-	}
-	return float64(time.Since(began).Nanoseconds()) / float64(pairs)
+var (
+	ctx   = context.Background()
+	small = strings.Repeat("v", 16)
+)
+
+type request struct {
+	operation string
+	size      int
+	seconds   float64
 }
 
-// sortedMeans warms up first.
-func sortedMeans(client *conclave.Client, keep time.Duration, samples, pairs int) []float64 {
-	meanNs(client, keep, max(samples, pairs)/4+1)
-	means := make([]float64, samples)
-	for i := range means {
-		means[i] = meanNs(client, keep, pairs)
+func (r request) prefix() string { return fmt.Sprintf("list/%d/", r.size) }
+
+func (r request) median(step func()) int64 {
+	var samples []time.Duration
+	start, now := time.Now(), time.Duration(0)
+	for len(samples) == 0 || now.Seconds() < r.seconds && len(samples) < samplesMax {
+		began := now
+		step()
+		now = time.Since(start)
+		samples = append(samples, now-began)
 	}
-	slices.Sort(means)
-	return means
+	slices.Sort(samples)
+	return samples[len(samples)/2].Nanoseconds()
 }
 
-func main() {
-	mode, count := "", 0
-	if len(os.Args) == 3 {
-		mode = os.Args[1]
-		count, _ = strconv.Atoi(os.Args[2])
-	}
-	if mode != "shared" && mode != "kept" || count < 1 {
-		fmt.Fprintln(os.Stderr, "usage: speed shared|kept COUNT")
-		os.Exit(2)
-	}
-	client, err := conclave.Connect(context.Background(), conclave.Config{})
+func check(err error) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer client.Close()
-	var ns float64
-	if mode == "shared" {
-		ns = sortedMeans(client, 0, count, 1)[count/2]
-	} else {
-		ns = sortedMeans(client, conclave.Forever, batches, count)[0]
+}
+
+func must[T any](result T, err error) T {
+	check(err)
+	return result
+}
+
+func expect(isTrue bool, what string) {
+	if !isTrue {
+		log.Fatal("expected ", what)
 	}
-	fmt.Printf("{\"ns\": %.1f}\n", ns)
+}
+
+func main() {
+	driver := connect()
+	for r := (request{}); ; fmt.Println(driver.serve(r)) {
+		if _, err := fmt.Scanln(&r.operation, &r.size, &r.seconds); err != nil {
+			return
+		}
+	}
 }

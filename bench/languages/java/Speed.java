@@ -1,146 +1,95 @@
+import conclave.Bytes;
 import conclave.Client;
-import conclave.ClientOptions;
-import conclave.Completion;
+import conclave.Lock;
 import conclave.LockOptions;
-import conclave.PolledClient;
-import java.time.Duration;
+import conclave.Transaction;
+import conclave.Watch;
+import conclave.WriteOptions;
 import java.time.temporal.ChronoUnit;
-import java.util.Arrays;
-import java.util.Locale;
+import java.util.ArrayList;
+import java.util.List;
 
-/**
- * For ./scripts/bench languages: times pairs of an acquire and a release.
- * bench/cluster/languages.sh describes the modes.
- */
+/** The driver for Java: see bench/languages/README.md. */
 public final class Speed {
-  private static final int LOCKS = 256; // of the mode `rate`
-  private static final int BATCHES = 10; // of the mode `kept`
-  private static final int WARMING_PAIRS = 20_000; // after which the JIT has compiled the path
+  private static final Bytes KEY = Bytes.of("key");
+  private static final LockOptions KEPT = new LockOptions().keep(ChronoUnit.FOREVER.getDuration());
 
-  private interface Pairs {
-    void run(int count) throws InterruptedException;
-  }
-
-  /**
-   * Locks, each in its own loop. The context is a lock's index, or its complement for a release.
-   */
-  private static final class Loops implements Pairs {
-    private final LockOptions options = new LockOptions().waitAtMost(Duration.ZERO);
-    private final PolledClient client = PolledClient.open(new ClientOptions(), this::handle);
-    private final String[] names;
-    private int unstarted;
-    private int unfinished;
-
-    Loops(int locks) {
-      names = new String[locks];
-      Arrays.setAll(names, index -> "bench/java/" + index);
-    }
-
-    private void startPair(int index) {
-      if (unstarted > 0) {
-        unstarted--;
-        client.lock(names[index], options, index);
-      }
-    }
-
-    private void handle(Completion completion) {
-      if (!completion.ok()) {
-        throw completion.exception();
-      }
-      if (completion.context() >= 0) {
-        client.release(completion.item(), ~completion.context());
-      } else {
-        unfinished--;
-        startPair((int) ~completion.context());
-      }
-    }
-
-    @Override
-    public void run(int count) {
-      unstarted = count;
-      unfinished = count;
-      for (int index = 0; index < names.length; index++) {
-        startPair(index);
-      }
-      while (unfinished > 0) {
-        if (client.poll() == 0) {
-          Thread.yield();
-        }
-      }
-    }
-  }
+  private final Client client = Client.open();
 
   private Speed() {}
 
-  private static double mean(Pairs pairs, int count) throws InterruptedException {
-    long began = System.nanoTime();
-    pairs.run(count);
-    return (double) (System.nanoTime() - began) / count;
+  private long hold() throws Exception {
+    var lost = client.lock("held").onLost().thenApply(_ -> Request.timeOfDay());
+    IO.println(0);
+    return lost.get();
   }
 
-  private static double median(Pairs pairs, int count) throws InterruptedException {
-    double[] samples = new double[count];
+  private long fence(Request request) throws Exception {
+    List<Lock> locks = new ArrayList<>();
+    Transaction fenced = new Transaction();
+    for (int i = 0; i < request.size(); i++) {
+      locks.add(client.lock("fence/" + i));
+      fenced.ifToken(locks.getLast());
+    }
+    fenced.put("key", Request.SMALL);
+    WriteOptions options = new WriteOptions().ifToken(locks.getFirst());
+    long nanos =
+        request.size() == 1
+            ? request.median(() -> client.put("key", Request.SMALL, options))
+            : request.median(() -> client.commit(fenced));
+    locks.forEach(Lock::release);
+    return nanos;
+  }
+
+  private long revision() {
+    return client.get(KEY).orElseThrow().modified();
+  }
+
+  private void putMany(int count) {
+    Transaction puts = new Transaction();
     for (int i = 0; i < count; i++) {
-      samples[i] = mean(pairs, 1);
+      puts.put("txn/" + i, Request.SMALL);
     }
-    Arrays.sort(samples);
-    return samples[count / 2];
+    client.commit(puts);
   }
 
-  private static double bestMean(Pairs pairs, int count) throws InterruptedException {
-    double best = Double.MAX_VALUE;
-    for (int i = 0; i < BATCHES; i++) {
-      best = Math.min(best, mean(pairs, count));
-    }
-    return best;
+  private void list(String prefix) {
+    Request.expect(client.keys(prefix).entries().size() == Request.LISTED_KEYS, "all keys");
   }
 
-  /** Short runs make the JIT compile whole methods, and not only their loops. */
-  private static void warm(Pairs pairs, int step, int count) throws InterruptedException {
-    for (int done = 0; done < count; done += step) {
-      pairs.run(step);
+  private long watch(Request request) throws Exception {
+    try (Watch changes = client.watch("watched")) {
+      return request.median(() -> {
+        client.put("watched", Request.SMALL);
+        changes.next();
+      });
     }
   }
 
-  private static double blocking(boolean keeps, int count) throws InterruptedException {
-    LockOptions options = new LockOptions().waitAtMost(Duration.ZERO);
-    options.keep(keeps ? ChronoUnit.FOREVER.getDuration() : Duration.ZERO);
-    try (Client client = Client.open()) {
-      Pairs pairs =
-          times -> {
-            for (int i = 0; i < times; i++) {
-              client.lock("bench/java", options).release();
-            }
-          };
-      warm(pairs, 1, keeps ? 50 * WARMING_PAIRS : WARMING_PAIRS);
-      return keeps ? bestMean(pairs, count) : median(pairs, count);
-    }
-  }
-
-  private static double polled(int locks, int count) throws InterruptedException {
-    Loops loops = new Loops(locks);
-    try (PolledClient client = loops.client) {
-      warm(loops, locks == 1 ? 1 : 8 * locks, WARMING_PAIRS);
-      return locks == 1 ? median(loops, count) : mean(loops, count);
-    }
-  }
-
-  private static double measure(String mode, int count) throws InterruptedException {
-    return switch (mode) {
-      case "shared" -> blocking(false, count);
-      case "kept" -> blocking(true, count);
-      case "polled" -> polled(1, count);
-      case "rate" -> polled(LOCKS, count);
-      default -> throw new IllegalArgumentException(mode);
+  private long serve(Request request) throws Exception {
+    Bytes value = Bytes.of("v".repeat(request.size()));
+    String prefix = request.prefix();
+    return switch (request.operation()) {
+      case "hold" -> hold();
+      case "fence" -> fence(request);
+      case "watch" -> watch(request);
+      case "lock" -> request.median(() -> client.lock("lock").release());
+      case "kept" -> request.median(() -> client.lock("java", KEPT).release());
+      case "put" -> request.median(() -> client.put(KEY, value));
+      case "get" -> request.median(this::revision);
+      case "cas" ->
+          request.median(() -> client.put(KEY, value, new WriteOptions().ifRevision(revision())));
+      case "txn" -> request.median(() -> putMany(request.size()));
+      case "list" -> request.median(() -> list(prefix));
+      case "delete" -> request.median(() -> client.commit(new Transaction().deletePrefix(prefix)));
+      default -> -1;
     };
   }
 
-  public static void main(String[] arguments) throws InterruptedException {
-    if (!String.join(" ", arguments).matches("(shared|polled|rate|kept) [1-9][0-9]{0,8}")) {
-      System.err.println("usage: Speed shared|polled|rate|kept COUNT");
-      System.exit(2);
+  public static void main(String[] arguments) throws Exception {
+    Speed speed = new Speed();
+    try (Client client = speed.client) {
+      Request.serveAll(speed::serve);
     }
-    double nanos = measure(arguments[0], Integer.parseInt(arguments[1]));
-    System.out.printf(Locale.ROOT, "{\"ns\": %.1f}%n", nanos);
   }
 }

@@ -3,6 +3,4 @@
 . "$(dirname "$0")/../../../tests/bindings/java/lib.sh"
 use_build "$1"
 compile speed "$CLIENT" bench/languages/java
-# With -Xbatch, the program waits for the JIT, so it is warm after its first rounds even on a busy machine. The heap is
-# touched first, or the system would map a new page for every few dozen locks until the first collections are over.
-print_command "${JAVA[@]}" -Xbatch -Xms64m -Xmx64m -XX:+AlwaysPreTouch -cp "$CLIENT:$OUT/speed" Speed
+print_command "${JAVA[@]}" -cp "$CLIENT:$OUT/speed" Speed

@@ -1,107 +1,102 @@
-//! For ./scripts/bench languages. bench/cluster/languages.sh describes the modes.
-//!
-//!     CONCLAVE_ENDPOINTS=... speed shared|polled|rate|kept COUNT
+//! The driver for Rust: see bench/languages/README.md.
 
-use std::time::{Duration, Instant};
-use std::{env, process, thread};
+use std::error::Error;
+use std::io;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use conclave_client::polled::Report;
-use conclave_client::{Client, Options, Polled, Result};
+use conclave_client::{Client, Result, txn};
 
-const LOCKS: usize = 256; // of the mode `rate`
-const BATCHES: usize = 10; // of the mode `kept`
+const SAMPLES_MAX: usize = 100_000;
+const LISTED_KEYS: usize = 1000;
+const SMALL: &[u8] = &[b'v'; 16];
 
-fn blocking_pairs(client: &Client, keep: Duration, count: usize) {
-    for _ in 0..count {
-        let lock = client.try_lock("bench/rust").keep(keep).run();
-        lock.expect("acquire").release().run().expect("release");
+fn median<T>(time: Duration, mut step: impl FnMut() -> Result<T>) -> Result<Duration> {
+    let (mut samples, start) = (Vec::new(), Instant::now());
+    let mut now = start;
+    while samples.is_empty() || now - start < time && samples.len() < SAMPLES_MAX {
+        let began = now;
+        step()?;
+        now = Instant::now();
+        samples.push(now - began);
     }
+    samples.sort();
+    Ok(samples[samples.len() / 2])
 }
 
-/// A tag is twice the number of the lock, plus 1 for a release.
-fn polled_pairs(client: &Client<Polled>, names: &[String], count: usize) {
-    let (mut unstarted, mut unfinished) = (count, count);
-    let mut start_pair = |lock: usize| {
-        if unstarted > 0 {
-            unstarted -= 1;
-            let acquire = client.try_lock(&names[lock]);
-            acquire.submit(2 * lock).expect("acquire");
+fn hold(client: &Client) -> Result<Duration> {
+    let lock = client.lock("held").run()?;
+    println!("0");
+    lock.lost().wait().expect("a loss");
+    Ok(UNIX_EPOCH.elapsed().expect("a date after 1970"))
+}
+
+fn fence(client: &Client, count: usize, time: Duration) -> Result<Duration> {
+    let locks = (0..count).map(|i| client.lock(&format!("fence/{i}")).run());
+    let locks = locks.collect::<Result<Vec<_>>>()?;
+    let fences: Vec<_> = locks.iter().map(txn::held).collect();
+    let put = [txn::put("key", SMALL)];
+    let figure = match &locks[..] {
+        [lock] => median(time, || client.put("key", SMALL).if_token(lock).run()),
+        _ => median(time, || client.commit(&fences, &put).run()),
+    };
+    for lock in locks {
+        lock.release().run()?;
+    }
+    figure
+}
+
+fn serve(client: &Client, name: &str, size: usize, time: Duration) -> Result<Option<Duration>> {
+    let (value, prefix) = (vec![b'v'; size], format!("list/{size}/"));
+    let get = || Ok(client.get("key").run()?.expect("the key"));
+    let figure = match name {
+        "hold" => hold(client),
+        "fence" => fence(client, size, time),
+        "lock" => median(time, || client.lock(name).run()?.release().run()),
+        "kept" => median(time, || {
+            let lock = client.lock("rust").keep(Duration::MAX).run()?;
+            lock.release().run()
+        }),
+        "put" => median(time, || client.put("key", &value).run()),
+        "get" => median(time, get),
+        "cas" => median(time, || {
+            client.put("key", &value).if_revision(get()?.modified).run()
+        }),
+        "txn" => median(time, || {
+            let names: Vec<_> = (0..size).map(|i| format!("txn/{i}")).collect();
+            let puts: Vec<_> = names.iter().map(|key| txn::put(key, SMALL)).collect();
+            client.commit(&[], &puts).run()
+        }),
+        "list" => median(time, || {
+            assert_eq!(client.keys(&prefix).run()?.len(), LISTED_KEYS);
+            Ok(())
+        }),
+        "delete" => median(time, || {
+            client.commit(&[], &[txn::delete_prefix(&prefix)]).run()
+        }),
+        "watch" => {
+            let mut changes = client.watch("watched").run()?;
+            median(time, || {
+                client.put("watched", SMALL).run()?;
+                changes.next().expect("an event")
+            })
         }
+        _ => return Ok(None),
     };
-    (0..names.len()).for_each(&mut start_pair);
-    while unfinished > 0 {
-        let mut is_idle = true;
-        let polled = client.poll(Duration::ZERO, |done| {
-            assert!(matches!(done.report, Report::Done(Ok(_))), "{done:?}");
-            is_idle = false;
-            if done.tag % 2 == 0 {
-                let release = client.release(done.item);
-                release.submit(done.tag + 1).expect("release");
-            } else {
-                unfinished -= 1;
-                start_pair(done.tag / 2);
-            }
-        });
-        polled.expect("poll");
-        if is_idle {
-            thread::yield_now();
+    figure.map(Some)
+}
+
+fn main() -> std::result::Result<(), Box<dyn Error>> {
+    let client = Client::connect()?;
+    for line in io::stdin().lines() {
+        let line = line?;
+        let [name, size, seconds] = line.split(' ').collect::<Vec<_>>()[..] else {
+            return Err("a request is OPERATION SIZE SECONDS".into());
+        };
+        let time = Duration::try_from_secs_f64(seconds.parse()?)?;
+        match serve(&client, name, size.parse()?, time)? {
+            Some(figure) => println!("{}", figure.as_nanos()),
+            None => println!("-1"),
         }
     }
-}
-
-fn mean_ns(pairs: &dyn Fn(usize), count: usize) -> f64 {
-    let start = Instant::now();
-    pairs(count);
-    start.elapsed().as_nanos() as f64 / count as f64
-}
-
-fn median_ns(pairs: &dyn Fn(usize), count: usize) -> f64 {
-    let mut samples: Vec<_> = (0..count).map(|_| mean_ns(pairs, 1)).collect();
-    samples.sort_by(f64::total_cmp);
-    samples[count / 2]
-}
-
-fn best_mean_ns(pairs: &dyn Fn(usize), count: usize) -> f64 {
-    let means = (0..BATCHES).map(|_| mean_ns(pairs, count));
-    means.fold(f64::INFINITY, f64::min)
-}
-
-fn measure(mode: &str, count: usize) -> Result<f64> {
-    let warm = |figure: fn(&dyn Fn(usize), usize) -> f64, pairs: &dyn Fn(usize)| {
-        pairs(count / 4 + 1);
-        figure(pairs, count)
-    };
-    let shared = |figure, keep| {
-        let client = Client::connect()?;
-        Ok(warm(figure, &|count| blocking_pairs(&client, keep, count)))
-    };
-    let polled = |figure, locks| {
-        let client = Options::new().connect_polled()?;
-        let names: Vec<_> = (0..locks).map(|i| format!("bench/rust/{i}")).collect();
-        Ok(warm(figure, &|count| polled_pairs(&client, &names, count)))
-    };
-    match mode {
-        "shared" => shared(median_ns, Duration::ZERO),
-        "kept" => shared(best_mean_ns, Duration::MAX),
-        "polled" => polled(median_ns, 1),
-        "rate" => polled(mean_ns, LOCKS),
-        _ => usage(),
-    }
-}
-
-fn usage() -> ! {
-    eprintln!("usage: speed shared|polled|rate|kept COUNT");
-    process::exit(2)
-}
-
-fn main() -> Result<()> {
-    let arguments: Vec<_> = env::args().collect();
-    let [_, mode, count] = &arguments[..] else {
-        usage()
-    };
-    let Ok(count @ 1..) = count.parse() else {
-        usage()
-    };
-    println!("{{\"ns\": {:.1}}}", measure(mode, count)?);
     Ok(())
 }

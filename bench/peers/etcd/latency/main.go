@@ -1,7 +1,7 @@
 // latency prints the median microseconds of a put of 16 bytes, or of acquiring a free lock with
-// clientv3/concurrency. With "pair", the release counts too. It sends one request at a time.
+// clientv3/concurrency. It sends one request at a time.
 //
-//	latency HOST:PORT put|lock|pair DURATION
+//	latency HOST:PORT put|lock DURATION
 package main
 
 import (
@@ -44,21 +44,12 @@ func lock(client *clientv3.Client) func() time.Duration {
 	}
 }
 
-func pair(client *clientv3.Client) func() time.Duration {
-	lockAndUnlock := lock(client)
-	return func() time.Duration {
-		started := time.Now()
-		lockAndUnlock()
-		return time.Since(started)
-	}
-}
-
 func main() {
 	duration, err := time.ParseDuration(os.Args[3])
 	check(err)
 	client, err := clientv3.New(clientv3.Config{Endpoints: os.Args[1:2]})
 	check(err)
-	operation := map[string]func(*clientv3.Client) func() time.Duration{"put": put, "lock": lock, "pair": pair}[os.Args[2]](client)
+	operation := map[string]func(*clientv3.Client) func() time.Duration{"put": put, "lock": lock}[os.Args[2]](client)
 	operation() // opens the connection
 	times := []time.Duration{operation()}
 	for started := time.Now(); time.Since(started) < duration; {
