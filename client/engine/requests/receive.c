@@ -125,6 +125,9 @@ void receive_datagram(struct engine_requests *requests, const struct engine_data
     }
     if (datagram->opened && length == 0) {
         route_heard(requests, endpoint);
+        // The leader would send notices to the old channel until the next renewal.
+        if (endpoint == requests->leader && datagram->leader == 0)
+            subscription_renew(requests, endpoint);
         retry_after_reset(requests, endpoint, datagram->leader);
         return;
     }

@@ -226,6 +226,18 @@ static void a_denial_after_a_reset_is_not_final(void **state) {
     expect_result(h, &done, WIRE_UNKNOWN);
 }
 
+// The reply tells the client to renew its leases, from which the leader learns the new channel.
+static void a_reset_by_the_leader_renews_the_subscription_at_once(void **state) {
+    uint64_t lease;
+    struct harness *h = open_with_lease(&lease);
+    uint64_t before = engine_counter(h->engine, ENGINE_COUNT_SUBSCRIPTIONS);
+    engine_take(h->engine, h->now_ns,
+                &(struct engine_datagram){engine_leader(h->engine), .opened = true});
+    harness_run(h, MS);
+    assert_int_equal(engine_counter(h->engine, ENGINE_COUNT_SUBSCRIPTIONS), before + 1);
+    harness_close(h);
+}
+
 // In the new session, the first copy is executed and its answer is lost.
 static void a_lost_session_excuses_no_unanswered_copy(void **state) {
     struct outcome done = {0};
@@ -305,6 +317,7 @@ SUITE(client_refusals) {
         cmocka_unit_test(a_late_denial_of_old_credentials_delays_no_release),
         cmocka_unit_test(a_denial_after_a_redirection_is_final),
         cmocka_unit_test(a_denial_after_a_reset_is_not_final),
+        cmocka_unit_test(a_reset_by_the_leader_renews_the_subscription_at_once),
         cmocka_unit_test(a_lost_session_excuses_no_unanswered_copy),
         cmocka_unit_test(a_new_ticket_repeats_a_first_attempt_only_after_silence),
         cmocka_unit_test(a_new_ticket_repeats_no_first_attempt_after_a_denial),
