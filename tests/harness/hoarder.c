@@ -25,8 +25,9 @@
 #define STEPS          2048u
 #define LONGEST        2u // so many leases have the longest names and values, which fill the pieces
 #define OPEN_MAX       256u
-#define TTL_MS         6000u
-#define WAITERS_TTL_MS 9000u
+#define TTL_MS         15000u
+#define WAITERS_TTL_MS 20000u
+#define LESSEES_TTL_MS 60000u // so that one process can renew a million leases
 
 static conclave_t *handles[HANDLES];
 static uint32_t handle_count, open_operations;
@@ -108,7 +109,7 @@ static void take_locks(uint32_t from, uint32_t count, bool waits) {
 }
 
 static void take_leases(void) {
-    const struct conclave_lease_options lease = {TTL_MS, .on_lost = on_lost};
+    const struct conclave_lease_options lease = {LESSEES_TTL_MS, .on_lost = on_lost};
     conclave_t *handle = open_handle(OPEN_MAX, LEASES, 1);
     for (uint32_t i = 0; i < LEASES; i++) {
         require(conclave_lease_open_start(handle, &lease, on_done, NULL), "a lease");

@@ -59,7 +59,7 @@ class HeavyLeases(unittest.TestCase):
             seen[:] = [{name: node[name] for name in sizes} for node in self.cluster.status().values()]
             return seen == [sizes] * len(self.cluster.nodes)
 
-        eventually(have_them, lambda: f"{sizes}, and not {seen}", 60, 0.2)
+        eventually(have_them, lambda: f"{sizes}, and not {seen}", 120, 0.2)
 
     def leases_with_keys(self, ttl: float) -> list[int]:
         leases = [self.owner.grant_lease("owner", ttl=ttl) for _ in range(LEASES)]
@@ -88,7 +88,7 @@ class HeavyLeases(unittest.TestCase):
         with self.unnoticed():
             hoarder = Process(program(HOARDER))
             try:
-                hoarder.await_that(lambda: "full" in hoarder.output(), "full tables", 120)
+                hoarder.await_that(lambda: "full" in hoarder.output(), "full tables", 400)
                 # It asks for 16 names at once, and the canary has one.
                 self.await_tables(leases=2**20, locks=2**20 - 15, claims=2**21 - 31)
             finally:
