@@ -95,6 +95,7 @@ struct history_operation {
     struct history_text value; // of all others
     uint16_t status;           // enum wire_status_code
     uint8_t client;
+    bool is_cut; // a part of the answer did not fit into the history
 };
 
 struct history_entry { // committed; its place in the array is index - 1

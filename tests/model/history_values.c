@@ -209,8 +209,8 @@ static bool take_part(struct history *history, const struct history_request *ask
     }
 }
 
-void history_take_answer(struct history *history, struct history_operation *o, const void *bytes,
-                         uint32_t length) {
+static void take_answer(struct history *history, struct history_operation *o, const void *bytes,
+                        uint32_t length) {
     struct cursor value = {bytes, length};
     switch (o->asked.op) {
     case WIRE_OP_HOLDERS:
@@ -227,6 +227,13 @@ void history_take_answer(struct history *history, struct history_operation *o, c
     default:
         o->value = history_text(history, bytes, length);
     }
+}
+
+void history_take_answer(struct history *history, struct history_operation *o, const void *bytes,
+                         uint32_t length) {
+    uint64_t lost = history->lost;
+    take_answer(history, o, bytes, length);
+    o->is_cut = history->lost != lost;
 }
 
 // ---------------------------------------------------------------- what happened

@@ -92,6 +92,7 @@ static bool check_notice(const struct oracle *oracle, const struct history_opera
 
 bool oracle_operation(const struct oracle *oracle, const struct history_operation *o,
                       const struct model_answer *answer) {
+    if (o->is_cut) return true;
     oracle->verdict->checked++;
     if (o->asked.op == HISTORY_OP_EVENT) return check_notice(oracle, o);
     if (wire_op_is_read(o->asked.op)) return oracle_read(oracle, o);

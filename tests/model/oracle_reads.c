@@ -255,8 +255,6 @@ static bool check_bytes_of_part(const struct oracle *oracle, const struct histor
     const struct model_part *part = model_find_part(oracle->model, o->asked.upload, o->asked.count);
     if (!readable || part == NULL)
         return o->status == WIRE_NOT_FOUND || wrong(oracle, o, "no such part", 0, 0);
-    // A text that did not fit into the history is empty.
-    if (o->status == WIRE_OK && o->value.length == 0 && oracle->history->lost > 0) return true;
     return (o->status == WIRE_OK && is_text(oracle, o->value, part->bytes)) ||
            wrong(oracle, o, "other bytes", part->bytes.length, 0);
 }
