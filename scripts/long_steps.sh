@@ -40,9 +40,10 @@ test_packages() {
     unshare --net --mount true 2> /dev/null ||
         cannot_run "the tests of the packages need root with the right to make namespaces"
     ./scripts/setup || exit 1
-    once "optimized build" ./scripts/bench kept --rounds 1
     step "packages" ./scripts/package build-package/dist || return
     step "they have a profile" grep -q '^use ' build-package/optimized
+    step "the optimized benchmarks" build build-package &&
+        once "one of them runs" ./scripts/bench kept --rounds 1 --build build-package
     for port in udp net_af_xdp; do
         once "qualify over $port" tests/cluster/qualify_packages.sh build-package/dist $port
     done
