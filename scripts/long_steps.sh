@@ -59,21 +59,21 @@ test_trial() { # SECONDS SEED
             tests/gateway/trial/trial.py build --seconds "$1" --seed "$2" --timed --gateways build-sanitized
 }
 
-prepare_vm() {
+prepare_vm() { # TARGET...
     [ "$(id -u)" = 0 ] && [ -c /dev/net/tun ] || cannot_run "virtual machines need root and /dev/net/tun"
     ./scripts/setup --group vm || exit 1
-    prepare release
-    build_all
+    prepare default
+    build_targets=$* build_strictly=yes build build
 }
 
 test_cards() {
-    prepare_vm
+    prepare_vm dataplane/conclaved client/conclave bench/load
     once "three guests" tests/vm/three.sh .
     once "each card" tests/vm/cards.sh .
 }
 
 test_rehearsal() {
-    prepare_vm
+    prepare_vm client/conclave
     # The step `packages` runs lintian.
     step "packages" ./scripts/package --no-lintian "$work/dist" && once "Containerfile" tests/vm/container.sh "$work/dist"
     once "rehearsal" tests/vm/rehearsal.sh

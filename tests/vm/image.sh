@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the root file system of all guests from the programs and libraries installed here.
-#   image.sh DIR CHECKOUT      writes DIR/root.img; CHECKOUT/build must be built, with bench/pingpong and bench/load
+#   image.sh DIR CHECKOUT      writes DIR/root.img; CHECKOUT/build must have conclaved and conclave
 set -euo pipefail
 dir=$1 checkout=$(realpath "$2")
 # shellcheck source=tests/vm/common.sh
@@ -17,7 +17,7 @@ cp "$(command -v busybox)" "$root/bin/busybox"
 ln -s /bin/busybox "$root/sbin/modprobe" # the kernel calls it by this path
 rm "$root"/bin/{ip,tc,ping} # the real ones, below, can do more
 for program in ip tc ping lspci dmsetup; do cp "$(PATH=$PATH:/usr/sbin command -v $program)" "$root/usr/bin/"; done
-cp "$checkout"/build/{dataplane/conclaved,client/conclave,client/conclave-tools,bench/pingpong} "$root/usr/local/bin/"
+cp "$checkout"/build/{dataplane/conclaved,client/conclave,client/conclave-tools} "$root/usr/local/bin/"
 (cd / && cp -a --parents "${drivers#/}"/pmds-* "$root")
 
 # Every library that one of these needs, at its own path. libgcc_s is loaded later, by pthread_exit.
@@ -35,7 +35,6 @@ cp "$checkout"/build/{dataplane/conclaved,client/conclave,client/conclave-tools,
   esac
 done
 install -D -m 644 /etc/ld.so.cache "$root/etc/ld.so.cache" # for a path outside the loader's default ones
-cp -L "$checkout/build/client/libconclave.so.0" "$root/usr/lib/x86_64-linux-gnu/"
 
 for part in drivers/{vfio,uio,virtio,net,md,block,char} net virt lib crypto arch/x86/crypto; do
   (cd / && cp -a --parents "${modules#/}/kernel/$part" "$root")
