@@ -7,7 +7,7 @@ set -euo pipefail
 packages=$(realpath "$1")
 cd "$(dirname "$0")/../.."
 . scripts/lib.sh
-root=$(mktemp -d) engine=''
+root=$(mktemp -d -p /var/tmp) engine='' # /tmp may be a tmpfs, which the node refuses
 trap '[ -z "$engine" ] || kill -KILL $engine; wait; rm -rf --one-file-system "$root"' EXIT
 cp -a "$(tests/vm/debian.sh)/." "$root"
 inside() { chroot "$root" env DEBIAN_FRONTEND=noninteractive "$@"; }
