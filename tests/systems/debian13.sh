@@ -29,8 +29,6 @@ use_cluster() {
     prints_token eval "$(code_blocks docs/guides/c.md sh | grep -m1 -F ./example)"
     prints_token build/venv/bin/python -c "$(code_blocks README.md python)"
 }
-need ca-certificates
-export PIP_CERT=/etc/ssl/certs/ca-certificates.crt # it includes this machine's own authorities
 python3 -m venv --clear build/venv
 build/venv/bin/pip install --quiet .
 tests/harness/own_network.sh bash -c ". tests/systems/lib.sh; $(declare -f run_commands use_cluster); use_cluster"
