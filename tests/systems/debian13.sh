@@ -5,7 +5,8 @@
 #   tests/systems/debian13.sh [OPTION...]    options for the README's ./scripts/test; by default only the quick suites
 . tests/systems/lib.sh
 export CLUSTER_HUGEPAGES=0 # they belong to the machine outside
-[ $# != 0 ] || set -- --only 'unit transcript instructions scripts manual dissector !release'
+# The newest libraries are the same on every system.
+[ $# != 0 ] || set -- --only 'unit transcript instructions scripts manual dissector !release !newest_*'
 
 run_commands() { # PAGE FIRST [LAST]: the page's lines from one pattern to another
     local lines line

@@ -18,7 +18,7 @@ prints_token() { [[ $("$@") =~ ^token\ [0-9]+$ ]] || die "$* did not print its t
 
 build_server() {
     ./scripts/setup --group build
-    build_targets="client/conclave client/libconclave.a dataplane/conclaved" build_strictly=yes build build
+    build_targets="client/conclave client/libconclave.a dataplane/conclaved" build_strictly=yes build build "${SHARED_OPTIONS[@]}"
 }
 
 # start_node open|secure: a cluster of one node from BIN, which ends with the script.
