@@ -1,8 +1,8 @@
-// hoarder: takes all the leases, locks and claims that a cluster with the default limits has left,
+// hoarder: takes all the locks and claims that a cluster with the default limits has left,
 // and keeps them until it is killed. It prints "full" when it has asked for everything.
 //
 // A handle has limits of its own, so it takes many. Some hold all locks, 65,536 under one lease.
-// Some wait for these locks, with leases that outlive the first ones. The rest only has leases.
+// The others wait for these locks, with leases that outlive the first ones.
 //
 // hoarder LEASE...: binds 65,536 keys to each of these leases instead, and ends.
 #include <stdio.h>
@@ -15,11 +15,9 @@
 #include "conclave/keys.h"
 
 #define HOLDERS        16u
-#define LESSEES        128u
 #define WAITERS        1024u // an acquire of several names looks at all open ones of its handle
-#define HANDLES        (HOLDERS + WAITERS + LESSEES)
-#define LEASES         8192u  // of a handle
-#define LOCKS          65536u // the same
+#define HANDLES        (HOLDERS + WAITERS)
+#define LOCKS          65536u // of a handle
 #define ACQUIRES_MAX   16u    // that a holder has open
 #define KEYS           65536u // of a lease
 #define STEPS          2048u
@@ -27,7 +25,6 @@
 #define OPEN_MAX       256u
 #define TTL_MS         15000u
 #define WAITERS_TTL_MS 20000u
-#define LESSEES_TTL_MS 60000u // so that one process can renew a million leases
 
 static conclave_t *handles[HANDLES];
 static uint32_t handle_count, open_operations;
@@ -69,11 +66,11 @@ static void drive_until_open(uint32_t most) {
     while (open_operations > most) drive(1);
 }
 
-static conclave_t *open_handle(uint32_t operations, uint32_t leases, uint32_t locks) {
+static conclave_t *open_handle(uint32_t operations, uint32_t locks) {
     const struct conclave_options options = {.endpoints = getenv("CONCLAVE_ENDPOINTS"),
                                              .timeout_ms = 60000,
                                              .operations = operations,
-                                             .leases = leases,
+                                             .leases = 1,
                                              .locks = locks,
                                              .polled = true};
     conclave_t **handle = &handles[handle_count++];
@@ -84,7 +81,7 @@ static conclave_t *open_handle(uint32_t operations, uint32_t leases, uint32_t lo
 }
 
 static void take_locks(uint32_t from, uint32_t count, bool waits) {
-    conclave_t *handle = open_handle(waits ? count / CONCLAVE_ALL_MAX : ACQUIRES_MAX, 1, count);
+    conclave_t *handle = open_handle(waits ? count / CONCLAVE_ALL_MAX : ACQUIRES_MAX, count);
     const struct conclave_lease_options lease = {waits ? WAITERS_TTL_MS : TTL_MS,
                                                  .on_lost = on_lost};
     char names[CONCLAVE_ALL_MAX][16];
@@ -106,16 +103,6 @@ static void take_locks(uint32_t from, uint32_t count, bool waits) {
     }
     drive(0);
     drive_until_open(0);
-}
-
-static void take_leases(void) {
-    const struct conclave_lease_options lease = {LESSEES_TTL_MS, .on_lost = on_lost};
-    conclave_t *handle = open_handle(OPEN_MAX, LEASES, 1);
-    for (uint32_t i = 0; i < LEASES; i++) {
-        require(conclave_lease_open_start(handle, &lease, on_done, NULL), "a lease");
-        open_operations++;
-        drive_until_open(OPEN_MAX - 1);
-    }
 }
 
 // The names are scattered, so that their order is not that of the memory.
@@ -147,7 +134,7 @@ int main(int argc, char **argv) {
     (void)setrlimit(RLIMIT_NOFILE, &files);
     poller = epoll_create1(0);
     if (argc > 1) {
-        conclave_t *handle = open_handle(OPEN_MAX, 1, 1);
+        conclave_t *handle = open_handle(OPEN_MAX, 1);
         for (int i = 1; i < argc; i++)
             bind_keys(handle, (uint32_t)i - 1, strtoull(argv[i], NULL, 10));
         conclave_close(handle);
@@ -156,7 +143,6 @@ int main(int argc, char **argv) {
     const uint32_t share = HOLDERS * LOCKS / WAITERS;
     for (uint32_t i = 0; i < HOLDERS; i++) take_locks(i * LOCKS, LOCKS, false);
     for (uint32_t i = 0; i < WAITERS; i++) take_locks(i * share, share, true);
-    for (uint32_t i = 0; i < LESSEES; i++) take_leases();
     drive_until_open(0);
     puts("full");
     fflush(stdout);

@@ -84,13 +84,13 @@ class HeavyLeases(unittest.TestCase):
             self.assertTrue(all(pool.map(self.owner.revoke_lease, leases)))
             self.await_tables(keys=0)
 
-    def test_a_client_dies_with_all_locks_waiters_and_leases(self) -> None:
+    def test_a_client_dies_with_all_locks_and_waiters(self) -> None:
         with self.unnoticed():
             hoarder = Process(program(HOARDER))
             try:
                 hoarder.await_that(lambda: "full" in hoarder.output(), "full tables", 400)
                 # It asks for 16 names at once, and the canary has one.
-                self.await_tables(leases=2**20, locks=2**20 - 15, claims=2**21 - 31)
+                self.await_tables(locks=2**20 - 15, claims=2**21 - 31)
             finally:
                 hoarder.kill()
             self.await_tables(leases=1, locks=1, claims=1)

@@ -1,8 +1,8 @@
 // Asks a node for the events of a name, and reads the answer.
 //
-// On a busy link, answers can wait longer than their questions. If the engine just asked again, each
-// answer would come too late, and the link would stay full. A dead node sends no late answer. So
-// such an answer gives the next questions more time, and silence does not.
+// On a busy link, answers can wait longer than their questions. If the engine just asked again,
+// each answer would come too late, and the link would stay full. A dead node sends no late answer.
+// So such an answer gives the next questions more time, and silence does not.
 #include "private.h"
 
 #define LATE_NS_MAX (5 * SECOND_NS)

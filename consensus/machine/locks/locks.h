@@ -62,7 +62,7 @@ static inline bool lock_walk_has_stopped(const struct machine *m) {
     return m->unfinished.held != 0;
 }
 bool lock_holds_now(struct machine *m, uint32_t slot, uint64_t token); // lock_holds() in an entry
-bool lock_is_exclusive(const struct machine *m, uint32_t slot); // it must have a holder
+bool lock_is_exclusive(const struct machine *m, uint32_t slot);        // it must have a holder
 // Makes the claim a holder. The claim must not be in the queue.
 void lock_grant(struct machine *m, uint32_t slot);
 // Reports to watches what happened to the lock of this claim.

@@ -172,9 +172,9 @@ struct commit {     // a running COMMIT (guards, then actions). Its steps are in
     struct key_room room;       // what the plan leaves so far
     uint32_t deleted;           // keys in the ranges of the plan so far
     uint32_t plans, unfreed;    // plans that lacked room; retired values to free before the next
-    struct tree_span span;   // the rest of that step's range. No keys: the step has not begun
-    uint32_t guarded;        // keys in the ranges of all guards so far
-    uint32_t changed, total; // keys that the step has changed, and all steps before it
+    struct tree_span span;      // the rest of that step's range. No keys: the step has not begun
+    uint32_t guarded;           // keys in the ranges of all guards so far
+    uint32_t changed, total;    // keys that the step has changed, and all steps before it
 };
 struct commit_step {
     const struct wire_step *step;
@@ -233,7 +233,7 @@ struct unfinished_entry {
     struct found_caches { // by cache_recall(), before `held`
         bool marked, waits, repeats;
     } caches;
-    struct running_recalls {    // one for each lock of the command
+    struct running_recalls { // one for each lock of the command
         uint32_t count, done;
         struct running_recall {
             uint32_t holder, spared_lease; // the next holder to ask
@@ -322,7 +322,7 @@ struct machine {
     uint32_t forgotten, forgotten_last; // list of the forgotten decisions, oldest first
     uint32_t forgotten_owned;           // the first in that list that still has an owner
     uint32_t forgotten_pieces;          // that their names use
-    uint64_t *session_last; // by slot: last_index of the session; UINT64_MAX: the slot is free
+    uint64_t *session_last;   // by slot: last_index of the session; UINT64_MAX: the slot is free
     uint16_t *session_owners; // by slot. Searches read these two instead of the large sessions
     uint32_t upload_records, step_pieces; // of all uploads; pieces that the parts of steps use
     struct commit_space *commit;

@@ -101,14 +101,14 @@ static void a_client_that_has_given_up_costs_no_room(void **state) {
 
 // The first ones in the line would need all room.
 static void a_client_overtakes_only_if_it_has_waited_half_as_long(void **state) {
-    const uint32_t patient = WAITER + ROOM, late = patient + 1;
-    for (uint32_t client = WAITER; client <= patient; client++) assert_false(is_admitted(client));
+    const uint32_t early = WAITER + ROOM, late = early + 1;
+    for (uint32_t client = WAITER; client <= early; client++) assert_false(is_admitted(client));
     stall(20);
     assert_false(is_admitted(late));
     stall(10);
     apply_all();
     assert_false(is_admitted(late));
-    assert_true(is_admitted(patient));
+    assert_true(is_admitted(early));
     stall(15);
     assert_true(is_admitted(late));
 }
