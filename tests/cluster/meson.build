@@ -68,10 +68,8 @@ writer = executable('writer', 'writer.c', include_directories: inc_wire, depende
 dead_hosts = [meson.project_build_root(), files('test_dead_hosts.py')]
 test('dead_hosts', python_test, args: [dead_hosts, 'Members', 'Clients'], depends: [subnet_programs, writer],
   suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 15)
-foreach name : ['3', '5', '7', '9', 'byzantine']
-  test('dead_hosts_' + name, python_test, args: [dead_hosts, 'TwoMinutes.test_' + name],
-    depends: [subnet_programs, writer], suite: ['cluster', 'release'], timeout: cluster_timeout, is_parallel: false)
-endforeach
+test('dead_hosts_long', find_program('dead_hosts.sh'), args: meson.project_build_root(),
+  depends: [subnet_programs, writer], suite: ['cluster', 'release'], timeout: cluster_timeout, is_parallel: false)
 test('new_mac', python_test, args: [meson.project_build_root(), files('test_new_mac.py')], depends: subnet_programs,
   suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 4)
 test('gso', find_program('gso.sh'), args: [meson.project_build_root(), 'udp'],
