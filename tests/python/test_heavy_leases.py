@@ -34,6 +34,7 @@ keys = 1048576
 class HeavyLeases(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(3, DEFAULTS))
+        self.cluster.leader()  # the first election does not count
         os.environ.update(self.cluster.variables())
         self.owner = self.enterContext(conclave.Client(timeout=60))
         self.other = self.enterContext(conclave.Client(timeout=60))
