@@ -218,7 +218,12 @@ class Cluster(CommandLine):
 
     def findings(self):
         """By kind, one of each that `conclave status --check` reports. Each has its `level`."""
-        done = self.run("status", "--check", "--timeout", "1s", "-w", "json")
+
+        def check():
+            done = self.run("status", "--check", "--timeout", "1s", "-w", "json")
+            return done.returncode not in NO_ANSWER and done  # without an answer, the lists are empty too
+
+        done = eventually(check, "a node's answer to the health check")
         assert done.stdout, f"conclave status has ended with status {done.returncode}: {done.stderr}"
         lists = json.loads(done.stdout)
         levels = "problem", "warning", "note"

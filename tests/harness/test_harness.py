@@ -5,10 +5,11 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness.cases import ClusterTest
-from harness.cluster import Dev
+from harness.cluster import Cluster, Dev
 from harness.faults import paused
 from harness.metrics import value_in
 from harness.processes import Process
@@ -58,6 +59,15 @@ class Parts(unittest.TestCase):
             file.write_text(f"import unittest\nclass It(unittest.TestCase):\n  {body}")
             done = subprocess.run([sys.executable, "-B", "-m", "harness", file], capture_output=True)
             self.assertEqual(done.returncode, status, body)
+
+
+class Findings(unittest.TestCase):
+    def test_silence_is_not_health(self):
+        with Cluster(3, bootstrap=False) as cluster, ThreadPoolExecutor() as pool:
+            with paused(*cluster.nodes.values()):
+                findings = pool.submit(cluster.findings)
+                self.assertRaises(TimeoutError, findings.result, 1.5)
+            self.assertTrue(findings.result())
 
 
 class Nodes(ClusterTest):
