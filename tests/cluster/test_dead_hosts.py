@@ -6,8 +6,10 @@ The class TwoMinutes measures time, so it needs the machine for itself. The othe
 import re
 import time
 import unittest
+from tempfile import TemporaryDirectory
 
 from harness.cluster import Cluster
+from harness.folders import own_disk
 from harness.programs import program
 from harness.subnet import Subnet
 from harness.waiting import eventually
@@ -21,8 +23,8 @@ class InSubnet(unittest.TestCase):
     def setUp(self):
         self.subnet = self.enterContext(Subnet())
 
-    def start_cluster(self, size, settings="", **how):
-        cluster = self.enterContext(Cluster(size, settings, subnet=self.subnet, **how))
+    def start_cluster(self, size, **how):
+        cluster = self.enterContext(Cluster(size, subnet=self.subnet, **how))
         cluster.conclave("put", "key", 0)
         return cluster
 
@@ -114,10 +116,21 @@ class Clients(InSubnet):
 
 
 class TwoMinutes(InSubnet):
-    """The neighbour entries of the dead hosts expire by themselves."""
+    """The neighbour entries of the dead hosts expire by themselves.
+
+    Each host has its own disk. With one for all, its pauses would hold up all nodes at once, whoever is switched off.
+    """
+
+    def start_with_disks(self, size, **how):
+        folder = self.enterContext(TemporaryDirectory())
+        cluster = Cluster(size, "[limits]\npieces = 65536", folder=folder, subnet=self.subnet, **how)
+        for number in cluster.ports:
+            self.enterContext(own_disk(cluster.data(number)))
+        self.enterContext(cluster).conclave("put", "key", 0)
+        return cluster
 
     def lose_followers(self, size, count, **how):
-        cluster = self.start_cluster(size, "[limits]\npieces = 65536", **how)
+        cluster = self.start_with_disks(size, **how)
         writer, dead = self.start_writer(cluster, pause_ms=3), self.followers(cluster, count)
         leader = cluster.leader()
         term = cluster.status()[leader]["term"]
