@@ -44,8 +44,8 @@ micro = executable('micro', 'micro/harness.cc', bench_worlds,
   include_directories: inc_library, dependencies: [fakes_dep, node_dep, engine_dep, client_dep, dependency('benchmark')])
 
 # Counts the instructions of the same benchmarks. Not with sanitizers, which do not run under valgrind, and
-# not with coverage, which adds instructions.
-if get_option('b_sanitize') == 'none' and not get_option('b_coverage')
+# not with coverage, which adds instructions. With link-time optimization, the linker would find two checksums.
+if get_option('b_sanitize') == 'none' and not get_option('b_coverage') and not get_option('b_lto')
   if find_program('valgrind', required: false).found() and cc.has_header('valgrind/callgrind.h')
     # Without these arguments, the compiler would replace the loop in this memcpy() by a call of memcpy().
     memory_lib = static_library('instructions_memory', 'micro/instructions_memory.c',
