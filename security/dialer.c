@@ -111,10 +111,10 @@ void dialer_set_link_ticket(struct dialer *dialer, uint64_t now_ns, struct diale
     use_new_ticket(dialer, link, now_ns);
 }
 
-bool dialer_has_link_to(const struct dialer *dialer, uint64_t address) {
+uint16_t dialer_node_at(const struct dialer *dialer, uint64_t address) {
     for (uint32_t i = 0; i < dialer->link_count; i++)
-        if (dialer->peers[i].address == address) return true;
-    return false;
+        if (dialer->peers[i].address == address) return dialer->peers[i].node;
+    return 0;
 }
 
 // ---------------------------------------------------------------- sending

@@ -78,7 +78,8 @@ void dialer_set_ticket(struct dialer *dialer, uint64_t now_ns,
 
 void dialer_set_link_ticket(struct dialer *dialer, uint64_t now_ns, struct dialer_peer peer,
                             const struct held_ticket *held_ticket);
-bool dialer_has_link_to(const struct dialer *dialer, uint64_t address);
+// The node of a link to this address. 0: there is no such link.
+uint16_t dialer_node_at(const struct dialer *dialer, uint64_t address);
 
 enum dialer_way {
     DIALER_SEALED, // send `sealed`

@@ -44,7 +44,8 @@ static void send_control(void *context, uint64_t to, const void *bytes, uint32_t
     packet->endpoint = to;
     packet->length = (uint16_t)length;
     memcpy(packet->data, bytes, length);
-    if (gate->hold == NULL || dialer_has_link_to(&gate->dialer, to) ||
+    packet->to_node = dialer_node_at(&gate->dialer, to);
+    if (gate->hold == NULL || packet->to_node != 0 ||
         !gate->hold(gate->hold_context, gate->now_ns, packet))
         gate->port->ops->tx_burst(gate->port, gate->now_ns, &packet, 1);
 }
@@ -131,7 +132,7 @@ void gate_close(struct gate *gate) {
 
 // Only other nodes answer this node's own handshakes.
 static void queue_handshake(struct gate *gate, const struct packet *packet, bool is_answer) {
-    bool of_node = dialer_has_link_to(&gate->dialer, packet->endpoint);
+    bool of_node = dialer_node_at(&gate->dialer, packet->endpoint) != 0;
     if (is_answer && !of_node) {
         count(gate, GATE_COUNT_DROP_KIND);
         return;

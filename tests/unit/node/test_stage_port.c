@@ -292,12 +292,13 @@ static void only_the_handshakes_of_clients_wait_for_a_congested_port(void **stat
     assert_true(f.sent == 1 && stage_port_holds_frames(&f.stage));
     assert_int_equal(f.stage.counters[STAGE_PORT_COUNT_TX_SHED_CLIENT], 3);
     knock(MEMBER, 1);
-    assert_true(f.sent == 2 && f.out.endpoint == MEMBER);
+    assert_true(f.sent == 2 && f.out.endpoint == MEMBER && f.out.to_node == 2);
     f.congested = false;
     assert_int_equal(stage_port_send(&f.stage, 2), STAGE_HELD_HANDSHAKES);
     assert_int_equal(sealed_kind_of(f.out.data, f.out.length), SEALED_COOKIE);
     assert_int_equal(((const struct sealed_head *)f.out.data)->id, STAGE_HELD_HANDSHAKES);
     assert_true(f.out.endpoint == CLIENT && !stage_port_holds_frames(&f.stage));
+    assert_int_equal(f.out.to_node, 0);
 }
 
 static void handshakes_and_replies_alternate(void **state) {
