@@ -16,8 +16,8 @@
 // Linux. Without one, the node asks when NET_NEIGHBOUR_DELAY_NS have passed without a confirmation,
 // if a datagram has come from another MAC, or if a member or the router has not answered for that
 // long (compare DELAY and PROBE in RFC 4861, 7.3.2). The source of a datagram is easy to forge, so
-// only the answer moves their entries before they are stale. The budget is too small for thousands
-// of other hosts. So these also move if datagrams from another MAC go on for that long.
+// with one link only the answer moves their entries before they are stale. The budget is too small
+// for thousands of other hosts. So these also move if datagrams from another MAC go on for that long.
 //
 // With several links, a neighbour is silent if a datagram to it has had no answer for silence_ns. The
 // node then asks for it on all links. The request and its reply move both ends to a link that works.

@@ -255,7 +255,7 @@ bool actions_plan(struct machine *m, struct commit *commit, struct machine_reply
         if (reply->status != WIRE_OK) return true;
     }
     if (commit->has_results)
-        (void)outcome_reserve(m, commit, room, reply);
+        outcome_reserve(m, commit, room, reply);
     else if (m->cluster.room_kib != 0 && (reply->detail = growth_check_branch(m, room, 0)) != 0)
         reply->status = WIRE_FULL;
     return true;

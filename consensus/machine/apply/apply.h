@@ -68,8 +68,8 @@ uint16_t step_denial(struct machine *m, const struct commit *commit, const struc
 struct tree_span step_span(const struct machine *m, const struct wire_step *range);
 
 // outcome.c, for a commit with results
-// `room` is what the planned branch leaves. False: the reply has the refusal.
-bool outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room,
+// `room` is what the planned branch leaves. The reply gets any refusal.
+void outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room,
                      struct machine_reply *reply);
 // Adds the result of an action that has just run, and has changed so many keys.
 void outcome_add(struct machine *m, struct commit *commit, const struct commit_step *action,

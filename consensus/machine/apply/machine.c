@@ -350,8 +350,8 @@ void machine_apply(struct machine *m, uint64_t index, uint64_t term, uint64_t ti
         roll_hash(m, type, data, length, reply);
 }
 
-// growth_execute() has ended with the first slice. It can run a command with full tables, but no
-// such command takes anything from them in a later slice.
+// growth_execute() has ended with the first slice. It can run a command as if the tables were full.
+// That command has passed its checks by then, so its later slices need no such limits.
 const struct wire_request *machine_resume(struct machine *m, struct machine_reply *reply) {
     const struct wire_request *request = (const void *)m->unfinished.command;
     command_fn *next = m->unfinished.next;

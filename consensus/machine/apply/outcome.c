@@ -48,7 +48,7 @@ static uint16_t reserve(struct machine *m, const struct commit *commit, uint32_t
     return full != 0 ? full : growth_check_branch(m, room, sizeof(struct wire_outcome));
 }
 
-bool outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room,
+void outcome_reserve(struct machine *m, const struct commit *commit, struct key_room *room,
                      struct machine_reply *reply) {
     uint32_t bytes = (commit->end - commit->first) * (uint32_t)sizeof(struct wire_result);
     for (uint32_t i = commit->first; i < commit->end; i++)
@@ -58,7 +58,6 @@ bool outcome_reserve(struct machine *m, const struct commit *commit, struct key_
         reply->status = WIRE_TOO_LARGE;
     else if ((reply->detail = check_pins(m, commit) ?: reserve(m, commit, bytes, room)) != 0)
         reply->status = WIRE_FULL;
-    return reply->status == WIRE_OK;
 }
 
 static struct wire_result read_key(struct machine *m, const struct commit *commit,
