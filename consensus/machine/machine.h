@@ -135,7 +135,7 @@ bool machine_restored_label(const struct machine *machine, void *label);
 // the machine uses before any table has grown by `ahead_bytes`, always in the same order. So the
 // caller can reserve addresses for all of it, and provide the pages later. Any thread may call this
 // at any time. Returns the number of slots in these regions.
-#define MACHINE_REGIONS 33u
+#define MACHINE_REGIONS 34u
 struct machine_region {
     void *start;
     size_t bytes;

@@ -1,11 +1,13 @@
 // Moves a machine to larger tables. Objects keep their slots, so only the indexes are built anew.
 #include "machine/access/access.h"
+#include "machine/locks/locks.h"
 
 static uint32_t hash_in(const struct machine *m, const struct index *index, uint32_t slot) {
     if (index == &m->sessions) return index_hash_id(index, session_at(m, slot)->id);
     if (index == &m->nonces) return (uint32_t)index_hash(session_at(m, slot)->nonce);
     if (index == &m->leases) return index_hash_id(index, lease_at(m, slot)->id);
     if (index == &m->claims) return index_hash_id(index, claim_at(m, slot)->id);
+    if (index == &m->tokens) return token_hash(m, slot);
     if (index == &m->locks) return lock_at(m, slot)->label.hash;
     if (index == &m->principals) return principal_hash(m, slot);
     if (index == &m->revocations) return revocation_hash(m, slot);
@@ -50,6 +52,7 @@ struct machine_region machine_move(struct machine *m, void *memory,
     move_index(m, &m->leases, &larger->leases);
     move_index(m, &m->locks, &larger->locks);
     move_index(m, &m->claims, &larger->claims);
+    move_index(m, &m->tokens, &larger->tokens);
     move_index(m, &m->keys, &larger->keys);
     move_index(m, &m->uploads, &larger->uploads);
     move_index(m, &m->principals, &larger->principals);

@@ -149,6 +149,8 @@ static const char *check_lease(const struct machine *m, uint32_t slot, struct to
 static const char *check_holder(const struct machine *m, const struct claim *claim) {
     uint64_t newer = claim->prev != 0 ? claim_at(m, claim->prev)->token : m->number;
     if (claim->token < claim->id || claim->token > newer) return "the tokens of a lock do not rise";
+    if (lock_find_by_token(m, claim->lock, claim->token) == 0)
+        return "a holder is not found by its token";
     if ((claim->lease == 0) != (claim->until_ns != UINT64_MAX))
         return "a grant would end without its lease, or outlast it for ever";
     bool listens = (claim->flags & (CLAIM_LISTENS | CLAIM_RECALLED)) == CLAIM_LISTENS;

@@ -72,42 +72,6 @@ uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lea
     return 0;
 }
 
-// Where the search for a token begins. Most claims were granted by the entry that requested them.
-// Then the token is also the id. The list of holders begins with the highest token.
-static uint32_t first_for_token(const struct machine *m, uint32_t slot, uint64_t token) {
-    return claim_find_on_lock(m, token, slot) ?: lock_at(m, slot)->first_holder;
-}
-
-uint32_t lock_find_by_token(const struct machine *m, uint32_t slot, uint64_t token) {
-    uint32_t at = first_for_token(m, slot, token);
-    while (at != 0 && claim_at(m, at)->token > token) at = claim_at(m, at)->next;
-    return at != 0 && claim_at(m, at)->token == token ? at : 0;
-}
-
-// Is this not the living holder of the token, which may still follow it in the list?
-static bool precedes_holder(const struct machine *m, uint32_t at, uint64_t token,
-                            uint64_t time_ns) {
-    if (at == 0 || claim_at(m, at)->token < token) return false;
-    return claim_at(m, at)->token > token || !claim_alive(m, at, time_ns);
-}
-
-bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t time_ns) {
-    uint32_t at = first_for_token(m, slot, token);
-    while (precedes_holder(m, at, token, time_ns)) at = claim_at(m, at)->next;
-    return at != 0 && claim_at(m, at)->token == token;
-}
-
-bool lock_holds_now(struct machine *m, uint32_t slot, uint64_t token) {
-    uint32_t at = m->unfinished.held ?: first_for_token(m, slot, token);
-    for (; precedes_holder(m, at, token, m->head.time_ns); at = claim_at(m, at)->next, m->work++) {
-        if (!slice_has_ended(m)) continue;
-        m->unfinished.held = at;
-        return false;
-    }
-    m->unfinished.held = 0;
-    return at != 0 && claim_at(m, at)->token == token;
-}
-
 bool lock_is_exclusive(const struct machine *m, uint32_t slot) {
     return claim_at(m, lock_at(m, slot)->first_holder)->mode == WIRE_MODE_EXCLUSIVE;
 }
@@ -138,7 +102,10 @@ void lock_grant(struct machine *m, uint32_t slot) {
     claim->since_ns = m->head.time_ns;
     claim->until_ns = UINT64_MAX;
     claim->next = lock->first_holder;
-    if (lock->first_holder != 0) claim_edit(m, lock->first_holder)->prev = slot;
+    if (claim->next != 0) {
+        claim_edit(m, claim->next)->prev = slot;
+        token_index(m, claim->next);
+    }
     lock->first_holder = slot;
     if (++lock->holders >= LIST_CURSOR_MIN) listing_note_added(m, slot);
     lock->has_listeners |= claim->flags & CLAIM_LISTENS;
@@ -150,11 +117,17 @@ void lock_drop_holder(struct machine *m, uint32_t slot) {
     struct lock *lock = lock_edit(m, claim->lock);
     assert(claim->prev != 0 ? claim->token != 0 : lock->first_holder == slot);
     if (lock->holders >= LIST_CURSOR_MIN) listing_note_removal(m, slot, lock->holders);
-    if (claim->prev != 0)
+    if (claim->prev != 0) {
+        token_unindex(m, slot);
         claim_edit(m, claim->prev)->next = claim->next;
-    else
+    } else {
         lock->first_holder = claim->next;
-    if (claim->next != 0) claim_edit(m, claim->next)->prev = claim->prev;
+    }
+    if (claim->next != 0) {
+        token_unindex(m, claim->next);
+        claim_edit(m, claim->next)->prev = claim->prev;
+        token_index(m, claim->next);
+    }
     lock->holders--;
     claim_destroy(m, slot);
 }

@@ -51,18 +51,7 @@ static inline bool locks_are_closed(const struct machine *m) { // no grants yet 
 bool lock_admits(const struct machine *m, const struct lock *lock, uint8_t mode);
 // The claim of this lease on the lock. A lease has at most one, beside a conversion that waits.
 uint32_t lock_find_by_lease(const struct machine *m, uint32_t slot, uint32_t lease_slot);
-// The first holder with this token, even if its lease has ended. Holders that were granted by the
-// same entry have the same token, and are next to each other in the list.
-uint32_t lock_find_by_token(const struct machine *m, uint32_t slot, uint64_t token);
-// Does this token hold the lock, with a lease that is alive?
-bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t time_ns);
-// True: the slice has ended in lock_holds_now() or cache_recall(), whose result is not final then.
-// The next slice must repeat that call, before any other of the two.
-static inline bool lock_walk_has_stopped(const struct machine *m) {
-    return m->unfinished.held != 0;
-}
-bool lock_holds_now(struct machine *m, uint32_t slot, uint64_t token); // lock_holds() in an entry
-bool lock_is_exclusive(const struct machine *m, uint32_t slot);        // it must have a holder
+bool lock_is_exclusive(const struct machine *m, uint32_t slot); // it must have a holder
 // Makes the claim a holder. The claim must not be in the queue.
 void lock_grant(struct machine *m, uint32_t slot);
 // Reports to watches what happened to the lock of this claim.
@@ -180,6 +169,22 @@ void lock_warn_listener(const struct machine *m, uint32_t holder);
 // False: the request needs the general code. An acquire gets the token m->number.
 bool lock_acquire_fast_path(struct machine *m, const struct wire_request *request, uint32_t hash);
 bool lock_release_fast_path(struct machine *m, const struct wire_request *request, uint32_t hash);
+
+// token.c
+// The first holder with this token, even if its lease has ended. The others follow it in the list.
+uint32_t lock_find_by_token(const struct machine *m, uint32_t slot, uint64_t token);
+// Does this token hold the lock, with a lease that is alive?
+bool lock_holds(const struct machine *m, uint32_t slot, uint64_t token, uint64_t time_ns);
+// True: the slice has ended in lock_holds_now() or cache_recall(), whose result is not final then.
+// The next slice must repeat that call, before any other of the two.
+static inline bool lock_walk_has_stopped(const struct machine *m) {
+    return m->unfinished.held != 0;
+}
+bool lock_holds_now(struct machine *m, uint32_t slot, uint64_t token); // lock_holds() in an entry
+// Call these before and after the holder in front of this one changes.
+void token_unindex(struct machine *m, uint32_t slot);
+void token_index(struct machine *m, uint32_t slot);
+uint32_t token_hash(const struct machine *m, uint32_t slot);
 
 // claim.c
 // The claims of an ACQUIRE_ALL share their id, and `name_index` tells them apart. For all others it

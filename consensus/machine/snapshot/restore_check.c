@@ -101,7 +101,10 @@ static bool admit_lock(struct machine *m, uint32_t slot) {
 
 static bool lock_is_valid(struct machine *m, uint32_t slot) {
     m->in.claims_of_locks += (uint64_t)lock_at(m, slot)->holders + lock_at(m, slot)->waiters;
-    return lock_check_claims(m, slot) == NULL;
+    if (lock_check_claims(m, slot) != NULL) return false;
+    for (uint32_t at = lock_at(m, slot)->first_holder; at != 0; at = claim_at(m, at)->next)
+        token_index(m, at);
+    return true;
 }
 
 static bool lease_is_valid(struct machine *m, uint32_t slot) {

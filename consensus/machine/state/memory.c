@@ -44,7 +44,7 @@ size_t machine_bytes(const struct machine_limits *l) {
            pool_bytes(l->claims, sizeof(struct claim)) + pool_bytes(keys, sizeof(struct key)) +
            index_bytes(named_keys(l)) + tree_bytes(keys) +
            pool_bytes(pieces, sizeof(struct piece)) + 2 * index_bytes(l->sessions) +
-           index_bytes(l->leases) + index_bytes(l->locks) + index_bytes(l->claims) +
+           index_bytes(l->leases) + index_bytes(l->locks) + 2 * index_bytes(l->claims) +
            carve_bytes(((size_t)l->sessions + 1) * sizeof(uint64_t)) +
            carve_bytes(((size_t)l->sessions + 1) * sizeof(uint16_t)) +
            carve_bytes(((size_t)l->locks + 1) * sizeof(uint32_t)) + wheel_bytes(l->leases) +
@@ -82,6 +82,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     index_create(&m->leases, limits->leases, &at);
     index_create(&m->locks, limits->locks, &at);
     index_create(&m->claims, limits->claims, &at);
+    index_create(&m->tokens, limits->claims, &at);
     index_create_for_some(&m->keys, named_keys(limits), all_keys(limits), &at);
     tree_create(&m->names, all_keys(limits), &at);
     m->decided = m->internal = m->names;
@@ -152,6 +153,9 @@ struct machine_slots machine_regions(struct machine *m, size_t ahead_bytes,
     *next++ = (struct machine_region){m->uploads.buckets, used * sizeof(struct index_bucket)
                                                               << m->uploads.bits};
     *next++ = (struct machine_region){m->commit, used * commit_bytes(&m->capacity)};
+    used = __atomic_load_n(&m->has_used_tokens, __ATOMIC_RELAXED); // nor readers that wait
+    *next++ = (struct machine_region){m->tokens.buckets, used * sizeof(struct index_bucket)
+                                                             << m->tokens.bits};
     assert(next == regions + MACHINE_REGIONS);
     return (struct machine_slots){.claims = (uint32_t)slots[TABLE_CLAIM] - 1,
                                   .leases = (uint32_t)slots[TABLE_LEASE] - 1};

@@ -32,6 +32,7 @@ void machine_clear(struct machine *m) {
     if (m->pools[TABLE_LEASE].high > 0) index_clear(&m->leases);
     if (m->pools[TABLE_LOCK].high > 0) index_clear(&m->locks);
     if (m->pools[TABLE_CLAIM].high > 0) index_clear(&m->claims);
+    if (m->has_used_tokens) index_clear(&m->tokens);
     if (m->pools[TABLE_KEY].high > 0) index_clear(&m->keys);
     if (m->upload_records > 0) index_clear(&m->uploads);
     if (m->upload_records > 0) memset(m->large_values, 0, sizeof m->large_values);

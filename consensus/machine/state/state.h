@@ -312,6 +312,8 @@ struct machine {
     uint32_t caches;            // claims with CLAIM_CACHES
     uint32_t *recall_sums;      // by slot of the lease: a checksum of its recalled grants
     struct index sessions, nonces, leases, locks, claims, keys, principals, revocations, uploads;
+    struct index tokens;       // some holders, see token.c
+    bool has_used_tokens;      // that index. Any thread may read it, see machine_regions()
     uint32_t revocations_seen; // changes with each revocation, and when the state is replaced
     struct owner *owners;      // by number
     uint64_t restored_number;  // `number` of the restored snapshot: older claims are all indexed

@@ -248,6 +248,28 @@ static void holders_end_with_their_leases(void **state) {
     assert_granted(s, writer);
 }
 
+// The token of a claim that has waited is not its id, so another index finds it.
+static void permits_are_found_by_token_after_a_restart_and_in_larger_tables(void **state) {
+    enum { COUNT = LEASES / 2 };
+    struct party *s = *state;
+    uint64_t tokens[COUNT];
+    for (int i = 0; i < COUNT; i++) tokens[i] = holds(s, i, PERMIT, COUNT);
+    for (int i = 0; i < COUNT; i++) {
+        uint64_t claim = waits(s, COUNT + i, PERMIT, COUNT);
+        assert_int_equal(give_back(s, tokens[i], 0).status, WIRE_OK);
+        tokens[i] = notice_of(s->lab, claim)->token;
+    }
+    for (int i = 0; i < COUNT; i++) {
+        struct machine_limits larger = limits;
+        larger.claims *= 64;
+        if (i == COUNT / 4) s->lab = lab_restarted(s->lab);
+        if (i == COUNT / 2) lab_grow(s->lab, &larger);
+        uint64_t token = tokens[i * 7 % COUNT];
+        assert_int_equal(give_back(s, token, 0).status, WIRE_OK);
+        assert_int_equal(give_back(s, token, 0).status, WIRE_NOT_HOLDER);
+    }
+}
+
 SUITE(machine_share) {
     const struct CMUnitTest tests[] = {
 #define WITH(name) cmocka_unit_test_setup_teardown(name, set_up, party_close)
@@ -260,6 +282,7 @@ SUITE(machine_share) {
         WITH(a_lease_does_not_change_its_mode),
         WITH(holders_are_told_page_by_page),
         WITH(holders_end_with_their_leases),
+        WITH(permits_are_found_by_token_after_a_restart_and_in_larger_tables),
     };
     return cmocka_run_group_tests_name("machine_share", tests, NULL, NULL);
 }

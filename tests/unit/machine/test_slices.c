@@ -231,21 +231,36 @@ static void a_key_changes_after_a_search_among_dead_caches(void **state) {
     assert_value(lab, "x", "2");
 }
 
-// A token that was granted after a wait is in no index.
-static void a_fence_is_searched_among_many_readers(void **state) {
+// One reader has waited, so its token is not its id.
+static void a_fence_does_not_pass_the_newer_readers(void **state) {
     uint64_t writer = must_hold(lab, &client, "x", grant(lab, &client, 1000));
     (void)acquire_as(lab, &client, "x", grant(lab, &client, 60000), 1000, WIRE_MODE_SHARED, 0);
     must_release(lab, &client, "x", writer);
     uint64_t reader = holder_token(lab, "x");
     add_readers(0);
     for (const uint64_t *token = (uint64_t[]){writer, reader, 0}; *token != 0; token++) {
-        struct machine_reply reply = fenced_add(*token, WIRE_EQUAL);
-        assert_int_equal(reply.succeeded, *token == reader);
-        assert_sliced(reply);
-        reply = COMMIT(lab, &client, {WIRE_GUARD_LOCK, "x", .number = *token});
+        assert_int_equal(fenced_add(*token, WIRE_EQUAL).succeeded, *token == reader);
+        assert_int_equal(lab->slices, 1);
+        struct machine_reply reply = COMMIT(lab, &client, {WIRE_GUARD_LOCK, "x", .number = *token});
         assert_int_equal(reply.status, *token == reader ? WIRE_OK : WIRE_CONFLICT);
-        assert_sliced(reply);
+        assert_int_equal(lab->slices, 1);
     }
+}
+
+// All readers have the same token, and the only living one comes last in the list.
+static void a_fence_is_searched_among_many_dead_readers(void **state) {
+    uint64_t writer = must_hold(lab, &client, "x", grant(lab, &client, 1000));
+    (void)acquire_as(lab, &client, "x", grant(lab, &client, 9000000), 1000, WIRE_MODE_SHARED, 0);
+    add_readers(WIRE_WAIT_FOREVER);
+    assert_int_equal(release(lab, &client, "x", writer).status, WIRE_OK);
+    uint64_t token = lab->notices[0].token;
+    lab_later(lab, 7200 * SECOND);
+    struct machine_reply reply = fenced_add(token, WIRE_EQUAL);
+    assert_true(reply.succeeded);
+    assert_sliced(reply);
+    reply = COMMIT(lab, &client, {WIRE_GUARD_LOCK, "x", .number = token});
+    assert_int_equal(reply.status, WIRE_OK);
+    assert_sliced(reply);
 }
 
 static void a_long_commit_is_refused_at_its_last_step(void **state) {
@@ -374,7 +389,8 @@ SUITE(machine_slices) {
         TEST(each_change_of_a_key_recalls_many_caches),
         TEST(an_expiry_recalls_many_caches_between_other_keys),
         TEST(a_key_changes_after_a_search_among_dead_caches),
-        TEST(a_fence_is_searched_among_many_readers),
+        TEST(a_fence_does_not_pass_the_newer_readers),
+        TEST(a_fence_is_searched_among_many_dead_readers),
         TEST(a_long_commit_is_refused_at_its_last_step),
         TEST(locks_open_for_many_waiters),
         TEST(a_lower_quota_ends_many_idle_sessions),
