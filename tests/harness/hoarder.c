@@ -5,6 +5,8 @@
 // The others wait for these locks, with leases that outlive the first ones.
 //
 // hoarder LEASE...: binds 65,536 keys to each of these leases instead, and ends.
+//
+// hoarder leases: takes all leases instead, and ends. They run out at the same moment.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +15,7 @@
 
 #include "clocks.h"
 #include "conclave/keys.h"
+#include "conclave/leases.h"
 
 #define HOLDERS        16u
 #define WAITERS        1024u // an acquire of several names looks at all open ones of its handle
@@ -25,6 +28,8 @@
 #define OPEN_MAX       256u
 #define TTL_MS         15000u
 #define WAITERS_TTL_MS 20000u
+#define LEASES         (1u << 20)
+#define LEASES_END_MS  30000u // after the first grant
 
 static conclave_t *handles[HANDLES];
 static uint32_t handle_count, open_operations;
@@ -105,6 +110,22 @@ static void take_locks(uint32_t from, uint32_t count, bool waits) {
     drive_until_open(0);
 }
 
+static void take_leases(conclave_t *handle) {
+    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + LEASES_END_MS * MS_NS;
+    for (uint32_t i = 0; i < LEASES; i++) {
+        uint64_t now_ns = clock_read_ns(CLOCK_MONOTONIC);
+        if (now_ns >= end_ns) require(CONCLAVE_TIMEOUT, "the leases");
+        const struct conclave_lease_options lease = {(uint32_t)((end_ns - now_ns) / MS_NS)};
+        conclave_batch_begin(handle);
+        require(conclave_lease_grant_with_start(handle, &lease, on_done, NULL), "a lease");
+        if (++open_operations < OPEN_MAX) continue;
+        conclave_batch_end(handle);
+        drive_until_open(OPEN_MAX / 2);
+    }
+    conclave_batch_end(handle);
+    drive_until_open(0);
+}
+
 // The names are scattered, so that their order is not that of the memory.
 static void bind_keys(conclave_t *handle, uint32_t number, uint64_t lease) {
     static struct conclave_step steps[STEPS];
@@ -135,8 +156,11 @@ int main(int argc, char **argv) {
     poller = epoll_create1(0);
     if (argc > 1) {
         conclave_t *handle = open_handle(OPEN_MAX, 1);
-        for (int i = 1; i < argc; i++)
-            bind_keys(handle, (uint32_t)i - 1, strtoull(argv[i], NULL, 10));
+        if (strcmp(argv[1], "leases") == 0)
+            take_leases(handle);
+        else
+            for (int i = 1; i < argc; i++)
+                bind_keys(handle, (uint32_t)i - 1, strtoull(argv[i], NULL, 10));
         conclave_close(handle);
         return 0;
     }

@@ -43,13 +43,14 @@ class HeavyLeases(unittest.TestCase):
         return [self.cluster.counter(node, "raft.elections_started") for node in self.cluster.nodes]
 
     @contextmanager
-    def unnoticed(self) -> Iterator[None]:
+    def unnoticed(self, in_slices: bool = True) -> Iterator[None]:
         elections = self.elections()
         with self.other.lock("canary"):  # it raises an error at its end if the lock was lost
             yield
         self.assertEqual(self.elections(), elections)
         for node in self.cluster.nodes:
-            self.assertGreater(self.cluster.counter(node, "node.entries_interrupted"), 0)
+            if in_slices:
+                self.assertGreater(self.cluster.counter(node, "node.entries_interrupted"), 0)
             print(f"node {node}: the longest entry took {self.cluster.counter(node, 'node.longest_entry_us')} us")
 
     def await_tables(self, **sizes: int) -> None:
@@ -84,6 +85,14 @@ class HeavyLeases(unittest.TestCase):
         with self.unnoticed(), ThreadPoolExecutor(LEASES) as pool:
             self.assertTrue(all(pool.map(self.owner.revoke_lease, leases)))
             self.await_tables(keys=0)
+
+    def test_all_leases_expire(self) -> None:
+        with self.unnoticed(in_slices=False):
+            hoarder = Process(program(HOARDER), "leases")
+            self.addCleanup(hoarder.kill)
+            self.assertEqual(hoarder.wait(), 0, hoarder.log())
+            self.await_tables(leases=2**20)
+            self.await_tables(leases=1)
 
     def test_a_client_dies_with_all_locks_and_waiters(self) -> None:
         with self.unnoticed():
