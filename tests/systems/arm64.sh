@@ -14,8 +14,9 @@ build_targets="dataplane/conclaved client/conclave gateway/program/conclave-gate
     build_strictly=yes build build-arm64 --cross-file tests/systems/arm64.ini -Dbench=false -Ddebug=false
 
 headline "the unit tests of the pure layers"
+# The emulator does not show which pages a core dump leaves out, so security_dumps would find the keys in those.
 mapfile -t tests < <(jq -r '.[] | select(any(.cmd[]; test("/unit_(wire|raft|machine|security|engine)$"))).name' \
-    build-arm64/meson-info/intro-tests.json)
+    build-arm64/meson-info/intro-tests.json | grep -vx security_dumps)
 [ ${#tests[@]} != 0 ] || die "no tests were found"
 meson test -C build-arm64 --no-rebuild --print-errorlogs --timeout-multiplier 10 "${tests[@]}"
 
