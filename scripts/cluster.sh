@@ -173,7 +173,7 @@ cluster_eal() {
     local memory="--in-memory" free
     free=$(awk '/HugePages_Free/ {print $2}' /proc/meminfo)
     [ "$CLUSTER_HUGEPAGES" = 1 ] && [ "${free:-0}" -ge 40 ] ||
-        memory="--no-huge -m 96 --file-prefix conclave-$CLUSTER_KEY-$1"
+        memory="--no-huge -m $((64 + 32 * $(cluster_vdevs "$1" | wc -l))) --file-prefix conclave-$CLUSTER_KEY-$1"
     echo "$memory --no-pci --no-telemetry$(cluster_vdevs "$1" | sed 's/^/ --vdev /' | tr -d '\n')"
 }
 

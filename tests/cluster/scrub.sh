@@ -15,17 +15,27 @@ cluster_wait_leader
 damage() { noise 4096 "$2" | dd of="$1" iflag=fullblock bs=4096 seek="$2" conv=notrunc,fsync status=none; }
 # The node may write a snapshot while the damage is done, so only a whole pass without damage proves the repair. Of
 # three passes, the first may have begun earlier, and a new snapshot may cut one short.
+await_whole_pass() {
+    eventually "three passes of the scrub" counter_above 3 node.scrub_passes $(($(counter 3 node.scrub_passes) + 2))
+}
 is_clean() {
     local damage
     damage=$(counter 3 node.scrub_damage)
-    eventually "three passes of the scrub" counter_above 3 node.scrub_passes $(($(counter 3 node.scrub_passes) + 2))
+    await_whole_pass
     [ "$(counter 3 node.scrub_damage)" = "$damage" ]
 }
-must_repair() { # COMMAND that damages
-    local found
-    found=$(counter 3 node.scrub_damage)
+# A regular snapshot can replace the damaged part before the scrub reads it. Only then is the damage done again.
+is_found() { # COMMAND that damages
+    local found snapshots
+    found=$(counter 3 node.scrub_damage) snapshots=$(counter 3 node.snapshots)
     "$@"
-    eventually "the scrub to find the damage" counter_above 3 node.scrub_damage "$found"
+    await_whole_pass
+    counter_above 3 node.scrub_damage "$found" && return
+    counter_above 3 node.snapshots "$snapshots" || die "the scrub has not found the damage"
+    return 1
+}
+must_repair() { # COMMAND that damages
+    is_found "$@" || is_found "$@" || die "the scrub has not found the damage in two tries"
     eventually "the repair" is_clean
     cluster_stop 3
     expect 0 conclave doctor "$data"
@@ -102,7 +112,8 @@ said 'has the data of a node'
 say "a restore without leases ends a running watch"
 rm -r "$CLUSTER_DIR"/data?
 expect 14 conclave snapshot restore "$backup.damaged" --config "$CLUSTER_DIR/node1.ini"
-expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases --lock-delay 0s
+expect 0 conclave snapshot restore "$backup" --config "$CLUSTER_DIR/node1.ini" --drop-leases --lock-delay 0s \
+    --keep-credentials
 cluster_start "${ALL_NODES[@]}"
 [ "$(conclave get late)" = 20 ] && lock_is_free printer || die "the key is missing, or the lock is there"
 eventually "the watch to end" eval "! kill -0 $watcher 2> /dev/null"
