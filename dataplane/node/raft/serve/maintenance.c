@@ -110,6 +110,8 @@ uint64_t raft_service_maintenance_wake_ns(const struct raft_service *service) {
     if (!machine_is_served(service->machine))
         return has_room ? raft_service_level_due_ns(service) : UINT64_MAX;
     if (service->maintenance.term != raft_term(raft)) return 0;
+    bool is_newest = machine_level(service->machine) >= FEATURE_LEVEL_NEWEST;
+    if (is_newest && !service->maintenance.level_is_newest) return 0; // a review follows the raise
     uint64_t wake_ns = raft_local_time(raft, service_expiry_due_ns(service->shared));
     wake_ns = min_u64(wake_ns, membership_review_due_ns(service->membership));
     if (!has_room) return wake_ns;
