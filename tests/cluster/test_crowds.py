@@ -43,11 +43,19 @@ class Case(unittest.TestCase):
         yield
         self.assertEqual({name: total(cluster, name) for name in DROPS}, before)
 
+    @contextmanager
+    def slow_links(self, cluster, rate):
+        """Read counters outside the block: on a full link, their answers compete with those for the crowd."""
+        hosts = cluster.hosts.values() if rate else ()
+        for host in hosts:
+            host.limit_rate(rate)
+        yield
+        for host in hosts:
+            host.end_limit()
+
     def watch(self, port, hosts, rate=None, size=3):
         with self.cluster(port, size) as cluster, Watchers(cluster, self.subnet.add_host(hosts), "key") as watchers:
-            for host in cluster.hosts.values() if rate else ():
-                host.limit_rate(rate)
-            with self.no_election(cluster), self.no_drops(cluster):
+            with self.no_election(cluster), self.no_drops(cluster), self.slow_links(cluster, rate):
                 cluster.conclave("put", "key", "2" + LONG)
                 print(f"{port}, {hosts} hosts, {rate or 'no limit'}: all had it within {watchers.await_value(2)} ms")
             if rate:
@@ -57,9 +65,7 @@ class Case(unittest.TestCase):
 
     def flood(self, port, rate, *load):
         with self.cluster(port) as cluster:
-            for host in cluster.hosts.values() if rate else ():
-                host.limit_rate(rate)
-            with self.no_election(cluster):
+            with self.no_election(cluster), self.slow_links(cluster, rate):
                 words = program("bench/conclave-bench"), "--warm", 0, "-t", 4, *load
                 done = self.subnet.add_host().run(*words, env=cluster.variables())
             self.assertEqual(done.returncode, 0, done.stderr)

@@ -76,6 +76,9 @@ class Host:
         words = f"tc qdisc replace dev eth0 root tbf rate {rate} burst 16kb limit {queue}".split()
         subprocess.run([*self._enter, *words], check=True)
 
+    def end_limit(self):
+        subprocess.run([*self._enter, *"tc qdisc delete dev eth0 root".split()], check=True)
+
 
 class Subnet(ExitStack):
     """The end of a `with` block removes it. End the processes of its hosts before."""
