@@ -411,7 +411,8 @@ def one_identity_cannot_keep_all_connections(case):
     case.use_gateway(limits="connections = 9")
     hogs, others = fill_connections(case, case.user(), 20), fill_connections(case, case.user(), 20)
     assert (len(hogs), len(others)) == (9, 3)
-    assert [is_served(frontend.get, case.mine) for frontend in hogs + others] == [True] * 6 + [False] * 3 + [True] * 3
+    # The closed ones come last: after a broken pipe, Python's TLS reports that error for other sockets too.
+    assert [is_served(frontend.get, case.mine) for frontend in others + hogs] == [True] * 9 + [False] * 3
 
 
 @row(only=Redis)
