@@ -1,9 +1,9 @@
 // Finds the holders that have a token, in a time that does not depend on the lock's other holders.
 //
-// The list of holders begins with the highest token. Holders that were granted by one entry have the
-// same token, and follow each other. Most claims were granted by the entry that requested them. Their
-// token is also their id, so the index of claims finds them. The index of tokens has the others: the
-// first holder with each such token, unless it begins the list.
+// The list of holders begins with the highest token. Holders that were granted by one entry have
+// the same token, and follow each other. Most claims were granted by the entry that requested them.
+// Their token is also their id, so the index of claims finds them. The index of tokens has the
+// others: the first holder with each such token, unless it begins the list.
 #include "machine/locks/locks.h"
 
 static uint32_t hash_of(uint32_t lock, uint64_t token) {
