@@ -119,4 +119,6 @@ class Subnet(ExitStack):
     def forget_neighbours(self):
         """All kernels must ask for MAC addresses again. That saves the minute in which those of dead hosts expire."""
         for enter in self._kernels:
-            _ip(enter, "neighbour flush dev eth0")
+            done = subprocess.run([*enter, *"ip neighbour flush dev eth0".split()], capture_output=True, text=True)
+            # ip gives up if traffic keeps adding entries. Its first round has removed the old ones.
+            assert done.returncode == 0 or "Flush not complete" in done.stdout, done.stderr
