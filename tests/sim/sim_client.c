@@ -139,6 +139,7 @@ struct engine_options client_draw_options(struct sim *sim) {
 
 static void take_reset(void *context, uint64_t from) {
     const struct engine_owner *owner = context;
+    notices_note_reset(owner->client, from);
     engine_take(owner->engine, client_clock(owner->client),
                 &(struct engine_datagram){from, .opened = true});
 }

@@ -276,6 +276,7 @@ void notices_observe(struct sim_workload *workload); // NULL: no longer
 void notices_note_sent(struct client *client, const void *frame);
 // After the engine has taken the frame.
 void notices_note_frame(struct client *client, uint64_t from, const void *frame, uint32_t length);
+void notices_note_reset(struct client *client, uint64_t from);
 void notices_check(struct client *client); // before the client does anything
 
 // sim_told.c

@@ -41,13 +41,14 @@ static void note_answer(struct lease *lease, uint64_t from) {
                 lease->id, sim->now_ns, from, dialer != NULL ? sim_dialer_last_channel(dialer) : 0};
 }
 
-static void note_leader(struct lease *lease, uint64_t from) {
+// A follower that relays the answer learns nothing from it, so it owes no notice as the next leader.
+static void note_leader(struct lease *lease, uint64_t from, const struct wire_frame *frame) {
     struct client *client = lease->client;
     uint64_t clock_ns = client_clock(client),
              left_ns = engine_lease_remaining_ns(client->engine, clock_ns, lease->id);
     if (left_ns == 0 || clock_ns + left_ns == lease->renewal.deadline_ns) return;
     lease->renewal = (struct renewal){clock_ns + left_ns};
-    note_answer(lease, from);
+    if (!(frame->flags & WIRE_FRAME_RELAY)) note_answer(lease, from);
 }
 
 static bool extends(const struct wire_reply *reply, const struct lease *lease) {
@@ -72,7 +73,17 @@ void notices_note_frame(struct client *client, uint64_t from, const void *frame,
         if (is_bft)
             note_voter(lease, from, frame);
         else
-            note_leader(lease, from);
+            note_leader(lease, from, frame);
+    }
+}
+
+// The dialer still knows the channel, also after it has opened the next one. But the node does not.
+void notices_note_reset(struct client *client, uint64_t from) {
+    for (uint32_t i = 0; i < client->sim->node_count; i++) {
+        if (client->sim->machines[i].endpoint != from) continue;
+        for (uint32_t k = 0; k < CLIENT_LEASES; k++) client->leases[k].renewal.answers[i].lease = 0;
+        for (uint32_t k = 0; k < client->task_count; k++)
+            client->tasks[k].loss.senders[i].at_ns = 0;
     }
 }
 
