@@ -44,6 +44,7 @@ class Json {
     }
     std::vector<Json> elements() const {
         std::vector<Json> all;
+        all.reserve(json_array_size(value_));
         for (std::size_t i = 0; i < json_array_size(value_); i++)
             all.push_back(Json(json_incref(json_array_get(value_, i))));
         return all;

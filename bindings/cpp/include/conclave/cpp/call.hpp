@@ -163,6 +163,7 @@ Result<Call> call_back(const std::shared_ptr<Core> &core, const conclave_agent_c
 
 // The function shares the core, because a callback may destroy the client or guard meanwhile.
 template <class T, conclave_status Absent = CONCLAVE_OK, class Done>
+// NOLINTNEXTLINE(performance-unnecessary-value-param)
 Reply<T, Done> submit(std::shared_ptr<Core> core, conclave_agent_call &call, Done done,
                       Listener &&wanted = {}) {
     if (!core) return Error(CONCLAVE_CLOSED);
