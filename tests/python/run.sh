@@ -14,7 +14,10 @@ if [ "${1:-}" = --from ]; then
     git archive "$2" tests/python tests/harness docs | tar -x -C "$work"
     # These expect what the changelog ends: forms that run without a lock, and a close that tells nobody.
     ended='a_lock_as_a_condition|a_failed_acquire_is_no_token|only_the_option_calls_on_lost'
+    ended+='|the_page_names_all_methods_and_exceptions' # that manual cannot name later methods
     sed -i -E "s/def test_($ended)\(/def ended_\1(/" "$work"/tests/python/test_*.py
+    # The changelog's upgrade step for scripts that make a new cluster.
+    sed -i 's/own, SMALL_NODE, settings)/own, SMALL_NODE, "[cluster]\\nbootstrap = on", settings)/' "$work/tests/harness/cluster.py"
     ln -s "$source/include" "$work" # a test compares the present package with its headers
 fi
 
