@@ -15,6 +15,7 @@ if [ "${1:-}" = --from ]; then
     # These expect what the changelog ends: forms that run without a lock, and a close that tells nobody.
     ended='a_lock_as_a_condition|a_failed_acquire_is_no_token|only_the_option_calls_on_lost'
     ended+='|the_page_names_all_methods_and_exceptions' # that manual cannot name later methods
+    ended+='|eventlet'                                  # it permits no warning, and eventlet now prints one by itself
     sed -i -E "s/def test_($ended)\(/def ended_\1(/" "$work"/tests/python/test_*.py
     # The changelog's upgrade step for scripts that make a new cluster.
     sed -i 's/own, SMALL_NODE, settings)/own, SMALL_NODE, "[cluster]\\nbootstrap = on", settings)/' "$work/tests/harness/cluster.py"
