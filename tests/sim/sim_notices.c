@@ -41,7 +41,7 @@ static void note_answer(struct lease *lease, uint64_t from) {
                 lease->id, sim->now_ns, from, dialer != NULL ? sim_dialer_last_channel(dialer) : 0};
 }
 
-// A follower that relays the answer learns nothing from it, so it owes no notice as the next leader.
+// A follower that relays the answer learns nothing from it, so it owes no notice if it leads later.
 static void note_leader(struct lease *lease, uint64_t from, const struct wire_frame *frame) {
     struct client *client = lease->client;
     uint64_t clock_ns = client_clock(client),
