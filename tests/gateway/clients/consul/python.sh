@@ -11,7 +11,7 @@ case ${2:-} in
 py-consul) tests+=(--asyncio-mode auto -o asyncio_default_fixture_loop_scope=function
     "$CACHE/py-consul/py-consul/tests/test_aio.py") ;;
 python-consul) ;;
-tooz-consul) tests=(--pyargs tooz.tests.test_{coordination,partitioner} -k 'not IPCTest') ;; # that is another driver
+tooz-consul) tests=(-p old_tooz --pyargs tooz.tests.test_{coordination,partitioner} -k 'not IPCTest') ;; # that is another driver
 *) die "unknown client '${2:-}'; use py-consul, python-consul or tooz-consul" ;;
 esac
 needs_programs "$CACHE/$2/bin/pytest"
