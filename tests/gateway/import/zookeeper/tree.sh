@@ -145,6 +145,7 @@ if [ $# = 2 ]; then
     imports 0 "$SOURCE" --mirror-prefix lossy/ && reports '.written == .znodes and .commits_repeated > 0'
     imports 0 127.0.0.1:2183 --mirror-prefix lossy/ --overwrite --delete && reports '.deleted > 1500'
     nft flush ruleset
-    equal "$(conclave internal list lossy/ --count -w json | jq .count)" 3 "the records that are left"
+    equal "$(conclave internal list lossy/ | grep -ao 'kind=[a-z]*' | sort | xargs)" \
+        "kind=import kind=znode kind=znode kind=znode" "the records that are left"
 fi
 cluster_test_end
