@@ -93,7 +93,7 @@ static void make_plan(struct job *job) {
     if (strchr("ro", kind)) write_key(client, client->name, kind == 'o', client->values);
 }
 
-static void finish(struct job *job, uint16_t status) {
+static void finish(struct job *job, enum wire_status_code status) {
     struct client *client = (struct client *)job;
     struct contest *contest = client->contest;
     struct world *world = contest->world;

@@ -12,7 +12,7 @@ static uint64_t now_ns(void *world) {
 
 static void wake(struct upstream *upstream) {}
 
-static void tell(void *context, enum syncer_news news, uint16_t status) {
+static void tell(void *context, enum syncer_news news, enum wire_status_code status) {
     struct host *host = context;
     const struct mirror_state *state = mirror_state(host->keyspace.mirror);
     sim_trace(host->world->sim, "gateway %u: news %u, status %u, revision %lu",

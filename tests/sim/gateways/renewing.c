@@ -61,7 +61,7 @@ static void await_answers(struct world *world) {
              told.open);
 }
 
-static void take_answer(void *world, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void take_answer(void *world, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     enum etcd_error error = etcd_error_of(status);
     RULE((struct world *)world, error != ETCD_OK || ttl_ms == (uint64_t)(TTL_S + id % 2) * 1000,
          "a lease has another TTL");
@@ -72,7 +72,7 @@ static void take_answer(void *world, uint16_t status, int64_t id, uint64_t ttl_m
     told.timed_out += error == ETCD_TIMEOUT;
 }
 
-static void take_revoked(void *world, uint16_t status, int64_t id,
+static void take_revoked(void *world, enum wire_status_code status, int64_t id,
                          const struct engine_result *result) {
     told.open--;
 }

@@ -118,13 +118,13 @@ static void take_txn(void *user, enum etcd_error error, const Etcd__ResponseOp *
     finish(user, error);
 }
 
-static void take_lease(void *user, uint16_t status, int64_t id, uint64_t ttl_ms) {
+static void take_lease(void *user, enum wire_status_code status, int64_t id, uint64_t ttl_ms) {
     enum etcd_error error = status == WIRE_CONFLICT ? ETCD_LEASE_EXISTS : etcd_error_of(status);
     if (error == ETCD_OK) ((struct user *)user)->world->lease = (uint64_t)id;
     finish(user, error);
 }
 
-static void take_revoked(void *user, uint16_t status, int64_t id,
+static void take_revoked(void *user, enum wire_status_code status, int64_t id,
                          const struct engine_result *result) {
     finish(user, etcd_error_of(status));
 }
