@@ -207,7 +207,7 @@ enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
     struct blocking_waiter waiter = {.list = leases, .max = max};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_list_start, handle, *next);
     if (status == CONCLAVE_OK) *next = waiter.result.next;
-    return store_list(&waiter, status, listed, count);
+    return return_list(&waiter, status, listed, count);
 }
 
 // ---------------------------------------------------------------- locks and elections
@@ -250,7 +250,7 @@ enum conclave_status conclave_lock_holders(conclave_t *handle, const char *name,
                                            uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_holders_start, handle, name);
-    return store_list(&waiter, status, listed, count);
+    return return_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_lock_queue(conclave_t *handle, const char *name, uint64_t skip,
@@ -258,7 +258,7 @@ enum conclave_status conclave_lock_queue(conclave_t *handle, const char *name, u
                                          uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_lock_queue_start, handle, name, skip);
-    return store_list(&waiter, status, listed, count);
+    return return_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_election_check(conclave_t *handle, const char *name, uint64_t token,
@@ -282,7 +282,7 @@ enum conclave_status conclave_election_holders(conclave_t *handle, const char *n
                                                uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status = WAIT_FOR(&waiter, conclave_election_holders_start, handle, name);
-    return store_list(&waiter, status, listed, count);
+    return return_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_election_queue(conclave_t *handle, const char *name, uint64_t skip,
@@ -291,7 +291,7 @@ enum conclave_status conclave_election_queue(conclave_t *handle, const char *nam
     struct blocking_waiter waiter = {.list = claims, .max = claims ? max : 0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_election_queue_start, handle, name, skip);
-    return store_list(&waiter, status, listed, count);
+    return return_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_proclaim(conclave_t *handle, const char *name, uint64_t token,
@@ -332,7 +332,7 @@ enum conclave_status conclave_node_counters(conclave_t *handle, uint32_t endpoin
     struct blocking_waiter waiter = {.list = counters, .max = counters ? max : 0};
     enum conclave_status status =
         WAIT_FOR(&waiter, conclave_node_counters_start, handle, endpoint, skip);
-    return store_list(&waiter, status, listed, count);
+    return return_list(&waiter, status, listed, count);
 }
 
 enum conclave_status conclave_node_traces(conclave_t *handle, uint32_t endpoint, uint64_t from,
@@ -344,5 +344,5 @@ enum conclave_status conclave_node_traces(conclave_t *handle, uint32_t endpoint,
     if (status != CONCLAVE_OK) return status;
     // The caller can read the traces that did not fit with the next call.
     if (next != NULL) *next = waiter.result.next - (waiter.result.count - waiter.result.listed);
-    return store_list(&waiter, status, listed, NULL);
+    return return_list(&waiter, status, listed, NULL);
 }

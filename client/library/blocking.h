@@ -69,9 +69,9 @@ static inline enum conclave_status store_if_ok(enum conclave_status status, uint
     if (status == CONCLAVE_OK) store(to, value);
     return status;
 }
-static inline enum conclave_status store_list(const struct blocking_waiter *waiter,
-                                              enum conclave_status status, uint32_t *listed,
-                                              uint64_t *count) {
+static inline enum conclave_status return_list(const struct blocking_waiter *waiter,
+                                               enum conclave_status status, uint32_t *listed,
+                                               uint64_t *count) {
     if (status == CONCLAVE_OK && listed) *listed = waiter->result.listed;
     return store_if_ok(status, count, waiter->result.count);
 }
