@@ -45,12 +45,14 @@ endforeach
 # The same program, with an engine whose files say when they run.
 engine_folder = meson.project_source_root() / 'client/engine'
 engine_files = run_command('find', engine_folder, '-name', '*.c', check: true).stdout().strip().split('\n')
-noting_engine = static_library('noting_engine', engine_files, include_directories: [inc_public, inc_wire, inc_engine],
-  c_args: ['-finstrument-functions', '-include', meson.current_source_dir() / 'note_run.h'], override_options: 'optimization=0')
-sim_noting = executable('sim_noting', objects: sim.extract_all_objects(recursive: false), link_args: sim_wraps,
-  link_whole: noting_engine, link_with: checkers, dependencies: [model_dep, node_dep, wire_dep, recovery_dep])
-test('sim_engine_files', find_program('engine_files'), env: unfilled, args: [sim_noting, files('not_run.txt')],
-  suite: ['sim', 'ci'], timeout: 240)
+if cc.get_id() == 'gcc' # in a header from -include, clang's __BASE_FILE__ names no file
+  noting_engine = static_library('noting_engine', engine_files, include_directories: [inc_public, inc_wire, inc_engine],
+    c_args: ['-finstrument-functions', '-include', meson.current_source_dir() / 'note_run.h'], override_options: 'optimization=0')
+  sim_noting = executable('sim_noting', objects: sim.extract_all_objects(recursive: false), link_args: sim_wraps,
+    link_whole: noting_engine, link_with: checkers, dependencies: [model_dep, node_dep, wire_dep, recovery_dep])
+  test('sim_engine_files', find_program('engine_files'), env: unfilled, args: [sim_noting, files('not_run.txt')],
+    suite: ['sim', 'ci'], timeout: 240)
+endif
 test('checkers',
   executable('test_checkers', 'test_checkers.c', link_with: checkers, dependencies: [model_dep, cmocka]),
   args: meson.current_source_dir(), suite: 'sim')
