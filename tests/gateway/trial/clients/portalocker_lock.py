@@ -1,6 +1,13 @@
-"""portalocker's RedisLock. Its holder was subscribed for as long as the library answers the pings of other clients."""
+"""portalocker's RedisLock. Its holder was subscribed for as long as the library answers the pings of other clients.
+
+The lock has no queue. A contender counts the subscribers, asks them, and starts again if the count has moved. Once a
+command takes some 50 ms, three eager contenders keep each other out for half a minute, with a real Redis too. So the
+winner rests, and the others retry slowly.
+"""
+
 import json
 import os
+import time
 import uuid
 
 import portalocker
@@ -14,7 +21,7 @@ asker = Redis()
 
 
 def attempt(claim):
-    lock = portalocker.RedisLock(NAME, client, fail_when_locked=True, interrupt_on_lost=False)
+    lock = portalocker.RedisLock(NAME, client, check_interval=1, fail_when_locked=True, interrupt_on_lost=False)
     listener, answers, asked = Redis(), uuid.uuid4().hex, now()
 
     def answers_ping():
@@ -33,6 +40,7 @@ def attempt(claim):
                 work(answers_ping)
             finally:
                 record("releasing", claim=claim)
+        time.sleep(2)
     except portalocker.AlreadyLocked:
         pass
     finally:
