@@ -91,6 +91,9 @@ static enum conclave_status open_handles(conclave_agent_t *agent, char *error) {
 
 static bool allocate_parts(conclave_agent_t *agent) {
     agent->group_count = conclave_handles_count(agent->handles);
+    // The agent's callbacks never wait, and change its state without the mutex. So no notifier may
+    // report a loss beside one of them (background.h).
+    conclave_handles_at(agent->handles, 0)->standby->has_loop = true;
     for (uint32_t i = 0; i < agent->group_count; i++) {
         struct agent_group *group = &agent->groups[i];
         group->agent = agent;

@@ -21,7 +21,7 @@ struct standby { // one for each ring
     _Atomic uint32_t depth;
     atomic_bool is_reading; // like `depth`, for calls with a const handle
     atomic_bool is_shared;
-    atomic_bool has_loop;     // the program drives the ring, and expects callbacks on its thread
+    atomic_bool has_loop;     // the program or an agent expects callbacks only in its own rounds
     struct background *lock;  // NULL: the ring has neither `background` nor had a lease
     bool is_biased;           // the program may still be in a call without the lock
     uint64_t timeout_ns;      // a round may be this late. 0: no lease has opened

@@ -378,6 +378,27 @@ static void a_loss_needs_no_memory(void **state) {
     assert_true(last && last->kind == CONCLAVE_COMPLETION_GRANT_LOST && last->item == held);
 }
 
+static atomic_bool is_stalled, may_go_on;
+
+static void stall(void *context, const struct conclave_completion *completion) {
+    for (is_stalled = true; !may_go_on;) usleep(1000);
+}
+
+// The agent's code has no mutex in a callback. So even if the library's thread is preempted there
+// until a lease is lost, no other thread may enter that code.
+static void a_loss_waits_for_a_preempted_callback(void **state) {
+    uint64_t held = hold(CALL(ACQUIRE, .name = TEXT("{a}preempted"), .ttl_ms = 2000));
+    uint64_t lease = lease_of("{a}preempted", false);
+    start(CALL(PUT, .name = TEXT("{a}stall"), .done = stall));
+    soon(other, is_stalled);
+    enum conclave_status revoked = conclave_lease_revoke(other, lease);
+    last = conclave_agent_take(agent, 2500);
+    may_go_on = true;
+    ok(revoked);
+    assert_null(last);
+    (void)next(CONCLAVE_COMPLETION_GRANT_LOST, held);
+}
+
 // As in a frozen runtime.
 static void a_watchdog_notices_that_nobody_takes(void **state) {
     is(CONCLAVE_BAD_REQUEST, conclave_agent_use_watchdog(agent, 1));
@@ -603,6 +624,7 @@ SUITE(client_agent) {
         TEST(a_child_process_repeats_nothing),
         TEST(a_loss_names_its_causes),
         TEST(a_loss_needs_no_memory),
+        TEST(a_loss_waits_for_a_preempted_callback),
         TEST(a_watchdog_notices_that_nobody_takes),
         TEST(an_observer_counts_as_a_watch_and_ends_in_any_state),
         TEST(a_polled_agent_names_the_limit_of_waits),
