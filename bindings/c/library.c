@@ -36,6 +36,7 @@
 #include "../../client/engine/requests/agree.c"
 #include "../../client/engine/requests/agree_feed.c"
 #include "../../client/engine/requests/agree_watch.c"
+#include "../../client/engine/requests/congestion.c"
 #include "../../client/engine/requests/early_copy.c"
 #include "../../client/engine/requests/gso.c"
 #include "../../client/engine/requests/invariants.c"

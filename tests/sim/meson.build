@@ -36,10 +36,11 @@ test('sim_bft_check_wake', sim, args: ['--bft', '--check-wake', '--seeds', '20',
   suite: ['sim', 'release'], timeout: 120)
 test('sim_bft_more', sim, env: unfilled, args: ['--plans', '--seeds', bft_seeds.to_string(), '--from', '1000'], suite: ['sim', 'release'], timeout: 480, priority: 40)
 test_bft = executable('test_bft', 'test_bft.c', 'test_bft_clients.c', 'test_bft_disks.c', 'test_bft_transfer.c',
-  'test_bft_raises.c', 'test_work.c',
+  'test_bft_raises.c', 'test_work.c', 'test_crowd.c',
   objects: sim.extract_objects(sim_sources), link_args: sim_wraps, link_with: checkers,
   include_directories: [inc_test_disk], dependencies: [suite_dep, model_dep, node_dep, engine_dep, recovery_dep])
-foreach name, tier : {'bft_nodes': 'ci', 'bft_clients': [], 'bft_disks': [], 'bft_raises': 'ci', 'bft_transfer': 'ci', 'sim_work': []}
+foreach name, tier : {'bft_nodes': 'ci', 'bft_clients': [], 'bft_disks': [], 'bft_raises': 'ci', 'bft_transfer': 'ci', 'sim_work': [],
+    'sim_crowd': []}
   test(name, test_bft, env: unfilled, args: name, suite: ['unit', tier], timeout: 240, priority: 10)
 endforeach
 # The same program, with an engine whose files say when they run.

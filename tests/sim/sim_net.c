@@ -8,7 +8,7 @@
 #include "sim_net.h"
 #include "wire.h"
 
-#define NET_PLACES_MAX   (32u + SIM_CLIENTS_MAX)
+#define NET_PLACES_MAX   (160u + SIM_CLIENTS_MAX) // with the crowd of test_crowd.c
 #define NET_NARROW_BYTES 1100u
 #define SECOND_PORT      500u // is added to the first
 #define NET_QUEUE_MAX    8192u
@@ -122,10 +122,11 @@ static struct datagram *heap_pop(struct place *place) {
 // When a datagram that is sent now has crossed the link to this place. UINT64_MAX: it is lost.
 static uint64_t cross_link(struct place *to, uint64_t now_ns, uint32_t length) {
     const struct sim_link *link = &to->link;
-    if (link->bits_per_second == 0) return now_ns + link->delay_ns;
+    if (link->bits_per_second == 0 && link->datagram_ns == 0) return now_ns + link->delay_ns;
     if (to->link_free_ns > now_ns + link->queue_ns) return UINT64_MAX;
-    to->link_free_ns =
-        max_u64(to->link_free_ns, now_ns) + 8 * SECOND_NS * length / link->bits_per_second;
+    to->link_free_ns = max_u64(to->link_free_ns, now_ns) + link->datagram_ns;
+    if (link->bits_per_second != 0)
+        to->link_free_ns += 8 * SECOND_NS * length / link->bits_per_second;
     return to->link_free_ns + link->delay_ns;
 }
 

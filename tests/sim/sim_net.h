@@ -8,6 +8,7 @@ struct sim_link {
     uint64_t bits_per_second; // 0: no limit
     uint64_t queue_ns;        // a datagram that would wait longer for the link is lost
     uint64_t delay_ns;        // after that
+    uint64_t datagram_ns;     // for each datagram, beside its bits: the receiver is slow
 };
 
 // All datagrams to this endpoint share this link, also after sim_net_heal().

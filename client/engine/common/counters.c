@@ -98,6 +98,8 @@ static const char *const counter_names[] = {
     [ENGINE_COUNT_STANDBY_RENEWALS] = "standby_renewals",
     [ENGINE_COUNT_STANDBY_FAILURES] = "standby_failures",
     [ENGINE_COUNT_SOCKETS_REPLACED] = "sockets_replaced",
+    [ENGINE_COUNT_CONGESTION_WAITS] = "congestion_waits",
+    [ENGINE_COUNT_CONGESTION_CUTS] = "congestion_cuts",
 };
 static_assert(sizeof counter_names / sizeof *counter_names == ENGINE_COUNTERS,
               "every counter has a name");

@@ -383,6 +383,8 @@ enum engine_counter {
     ENGINE_COUNT_STANDBY_RENEWALS,      // sent by the deputy, while nobody drove the engine
     ENGINE_COUNT_STANDBY_FAILURES,      // of these, or of opening the deputy
     ENGINE_COUNT_SOCKETS_REPLACED,      // always 0 here: the transport counts them
+    ENGINE_COUNT_CONGESTION_WAITS,      // requests that waited for the congestion window
+    ENGINE_COUNT_CONGESTION_CUTS,       // of that window, after a loss
     ENGINE_COUNTERS
 };
 const char *engine_counter_name(uint32_t counter); // NULL: there is no such counter

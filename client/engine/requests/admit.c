@@ -65,6 +65,7 @@ static void admit_reads(struct engine_requests *requests, const struct list *que
                            session_is_further(requests, request->context);
             request_open(requests, request, 0,
                          requests->read_sequence++ | (further ? WIRE_SESSION_OPTIONAL : 0));
+            if (request->sent_once) congestion_exclude(requests, request); // it waits at the nodes
         }
     }
 }
@@ -153,6 +154,7 @@ void admit_requests(struct engine_requests *requests) {
         admit_reads(requests, &waiting->for_watch);
     if (waiting->reads.first) admit_reads(requests, &waiting->reads);
     learn_cluster(requests);
+    if (requests->congestion.free_up_to == 0) retry_pass_window(requests);
 }
 
 bool admit_postpones(struct engine_requests *requests) {

@@ -59,6 +59,7 @@ uint64_t early_copy_due_ns(const struct engine_requests *requests) {
     if (!oldest || requests->early.credit < COPY_COST || !may_copy(requests, oldest)) return NEVER;
     // In the Byzantine mode a request goes to all nodes, and some of them are enough.
     if (!requests->measured || requests_agree(requests)) return NEVER;
+    if (round_trip_backoff_ns(requests, oldest->target) != 0) return NEVER;
     uint64_t wait_ns = (round_trip_longest_ns(requests) + requests->early.margin_ns)
                        << oldest->early_copies;
     return wait_ns <= MARGIN_NS_MAX ? oldest->last_sent_ns + wait_ns : NEVER;
@@ -74,6 +75,7 @@ void early_copy_enqueue(struct engine_requests *requests) {
     early->sequence = oldest->wire.sequence;
     early->op = oldest->wire.op;
     bool is_overtaken = requests->endpoints[requests->leader].heard_ns > oldest->last_sent_ns;
+    congestion_note_repeat(requests, oldest);
     uint32_t left = is_overtaken ? TOGETHER_MAX : 1;
     CLIST_EACH(engine_request, request, &requests->silences[requests->leader], silence) {
         if (request->last_sent_ns != oldest->last_sent_ns || left-- == 0 ||

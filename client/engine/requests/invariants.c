@@ -30,7 +30,7 @@ static const char *check_window(const struct engine_requests *requests,
 }
 
 static const char *check_slots(const struct engine_requests *requests) {
-    uint32_t used = 0, spare = 0, for_leader = 0, in_sessions = 0;
+    uint32_t used = 0, spare = 0, for_leader = 0, in_sessions = 0, excluded = 0;
     for (uint32_t i = 0; i < requests->request_count; i++) {
         const struct engine_request *request = &requests->slots[i];
         if (request->state == REQUEST_FREE) {
@@ -44,8 +44,10 @@ static const char *check_slots(const struct engine_requests *requests) {
         used++;
         spare += request->spare;
         for_leader += request->state == REQUEST_OPEN && request->endpoint == ROUTE_MAX;
+        excluded += request->state == REQUEST_OPEN && request->is_excluded;
         in_sessions += request->session != NULL;
     }
+    if (excluded != requests->congestion.excluded) return "the congestion window is miscounted";
     bool counts_agree = used == requests->used_requests && spare == requests->spare_calls &&
                         for_leader == requests->for_leader && in_sessions == requests->open_changes;
     return counts_agree ? NULL : "requests are miscounted";

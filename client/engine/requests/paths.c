@@ -65,7 +65,9 @@ static bool send_probe(struct engine_requests *requests, struct engine_datagram 
     }
     if (is_long && path_begin_round(&endpoint->path))
         requests_count(requests, ENGINE_COUNT_PATHS_NARROW);
-    if (!is_long) paths->due_ns = requests->now_ns + round_trip_timeout_ns(requests);
+    uint64_t backoff_ns = round_trip_backoff_ns(requests, paths->endpoint);
+    if (!is_long)
+        paths->due_ns = requests->now_ns + max_u64(round_trip_timeout_ns(requests), backoff_ns);
     paths->probes--;
     struct wire_writer writer;
     send_begin_frame(requests, &writer, 0);

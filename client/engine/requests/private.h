@@ -104,8 +104,9 @@ void admit_new(struct engine_requests *requests, struct engine_request *request,
 void admit_requests(struct engine_requests *requests); // opens all requests that can be sent
 
 // ---- retry.c
-// Sends a request that has become OPEN, unless refused requests are still held back.
+// Sends a request that has become OPEN, unless it waits for the window or behind refused requests.
 void retry_first_attempt(struct engine_requests *requests, struct engine_request *request);
+void retry_pass_window(struct engine_requests *requests); // does so for those that now have room
 void retry_now(struct engine_requests *requests, struct engine_request *request);
 // Sends a request that a node has refused again after the pause, unless it is held back.
 void retry_refused(struct engine_requests *requests, struct engine_request *request,
@@ -116,6 +117,23 @@ void retry_answered(struct engine_requests *requests, struct engine_request *req
 void retry_all_at(struct engine_requests *requests, uint32_t leader);
 // The node has lost our channel, probably in a restart. `leader` is the one that it names, or 0.
 void retry_after_reset(struct engine_requests *requests, uint32_t endpoint, uint64_t leader);
+
+// ---- congestion.c
+void congestion_begin(struct engine_requests *requests);
+// For a request that has just become OPEN. True: it waits for the window, and is in a queue now.
+bool congestion_holds(struct engine_requests *requests, struct engine_request *request);
+static inline bool congestion_is_holding(const struct engine_requests *requests,
+                                         const struct engine_request *request) {
+    return request->queue.list == &requests->congestion.held;
+}
+// Takes the next request that the window has room for out of that queue. NULL: there is none.
+struct engine_request *congestion_next(struct engine_requests *requests);
+// The OPEN request may stay unanswered for long although the network is free.
+void congestion_exclude(struct engine_requests *requests, struct engine_request *request);
+// Call these before a request is sent again: the first if it may be lost, the second if it is.
+void congestion_note_repeat(struct engine_requests *requests, const struct engine_request *request);
+void congestion_note_loss(struct engine_requests *requests, const struct engine_request *lost);
+void congestion_note_stale(struct engine_requests *requests, const struct wire_reply *reply);
 
 // ---- early_copy.c: repeats an overdue request before its timer, like TCP's tail loss probe
 void early_copy_begin(struct engine_requests *requests);
@@ -170,6 +188,14 @@ bool revoked_postpone(struct engine_requests *requests, struct engine_request *r
 
 // ---- round_trip.c
 void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered);
+// The request's own timer has run out, and it is sent again.
+void round_trip_back_off(struct engine_requests *requests, const struct engine_request *request);
+// The least time that a request to this node waits for its reply. 0: the node is not backed off.
+static inline uint64_t round_trip_backoff_ns(const struct engine_requests *requests,
+                                             uint32_t endpoint) {
+    const struct engine_endpoint *node = &requests->endpoints[endpoint];
+    return requests->now_ns < node->backoff_until_ns ? node->backoff_ns : 0;
+}
 // Few round trips take longer than this. At least one round trip must have been measured.
 static inline uint64_t round_trip_longest_ns(const struct engine_requests *requests) {
     // Replies that arrive together have taken equally long, which hides the variation.

@@ -43,6 +43,7 @@ static void withdraw(struct engine_requests *requests, struct engine_request *re
     if (request->state != REQUEST_OPEN) return;
     clist_unlink(&request->by_sequence);
     requests->for_leader -= request->endpoint == ROUTE_MAX;
+    requests->congestion.excluded -= request->is_excluded;
     clist_remove(&request->silence);
     list_remove(&request->probe);
     if (request->session) session_leave(requests, request);
@@ -76,7 +77,7 @@ void request_start_again(struct engine_requests *requests, struct engine_request
     withdraw(requests, request);
     request->state = REQUEST_WAITING;
     request->wire.session = 0;
-    request->awaiting = request->doubled = false;
+    request->awaiting = request->doubled = request->is_excluded = false;
     request->attempts = request->redirected_at = request->early_copies = 0;
     request_sleep(requests, request, requests->now_ns + pause_ns);
 }

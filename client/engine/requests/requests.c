@@ -55,6 +55,7 @@ void requests_begin(struct engine_requests *requests, const struct requests_hook
     requests->hooks = hooks;
     requests->abandoned.order = NEVER;
     requests->now_ns = now_ns;
+    congestion_begin(requests);
     early_copy_begin(requests);
     members_begin(requests);
     requests->random = options->seed;

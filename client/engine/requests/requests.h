@@ -5,6 +5,7 @@
 //   requests.c     creates and ticks the part
 //   request.c      an operation, from its start to its callback
 //   admit.c        which requests may be sent for the first time
+//   congestion.c   how many may be on their way
 //   retry.c        when requests are sent again
 //   early_copy.c   ... sooner, if a datagram seems to be lost
 //   send.c         the datagrams that carry requests

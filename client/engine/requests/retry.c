@@ -10,7 +10,7 @@
 //                that the load rises again. New requests wait behind them. Reads and changes have
 //                separate queues, because the leader has separate limits for them.
 //
-// A new leader gets all requests at once. Renewals of leases are never held back. Neither are the
+// A new leader gets all of these at once. Renewals of leases are never held back. Neither are the
 // requests of the first session and spare calls, which are few. Nor are changes that wait for
 // caches: the requests behind them might include the release of such a cache.
 #include "private.h"
@@ -55,13 +55,24 @@ OUT_OF_LINE static bool hold_behind_refused(struct engine_requests *requests,
                                             struct engine_request *request) {
     struct list *refused = refused_like(requests, request);
     if (!refused->first || retry_take_turn(requests, request)) return false;
+    if (request_in_queue(refused->first)->is_excluded) congestion_exclude(requests, request);
     hold_back(requests, request, refused);
     return true;
 }
 
-void retry_first_attempt(struct engine_requests *requests, struct engine_request *request) {
+static void send_unless_held(struct engine_requests *requests, struct engine_request *request) {
     if (!any_is_held(&requests->retry) || !hold_behind_refused(requests, request))
         send_enqueue(requests, request);
+}
+
+void retry_first_attempt(struct engine_requests *requests, struct engine_request *request) {
+    bool has_room = requests->for_leader <= requests->congestion.free_up_to;
+    if (has_room || !congestion_holds(requests, request)) send_unless_held(requests, request);
+}
+
+OUT_OF_LINE void retry_pass_window(struct engine_requests *requests) {
+    for (struct engine_request *request; (request = congestion_next(requests)) != NULL;)
+        send_unless_held(requests, request);
 }
 
 void retry_now(struct engine_requests *requests, struct engine_request *request) {
@@ -73,6 +84,8 @@ void retry_refused(struct engine_requests *requests, struct engine_request *requ
                    uint64_t pause_ns) {
     request->awaiting = false;
     clist_remove(&request->silence);
+    // A node that does not lead refuses all requests alike, so none gains from more room.
+    if (request_attempts_since_redirect(request) > 0) congestion_exclude(requests, request);
     if (pause_ns == 0) {
         retry_now(requests, request);
     } else if (retry_take_turn(requests, request)) {
@@ -107,8 +120,8 @@ static bool is_for_leader(const struct engine_request *request) {
 
 static void redirect(struct engine_requests *requests, const struct clist *list, uint32_t leader) {
     CLIST_EACH(engine_request, request, list, by_age) {
-        if (is_for_leader(request) && (request->target != leader || !request->awaiting))
-            retry_now(requests, request);
+        if (!is_for_leader(request) || congestion_is_holding(requests, request)) continue;
+        if (request->target != leader || !request->awaiting) retry_now(requests, request);
     }
 }
 
@@ -162,7 +175,11 @@ void retry_can_send_again(struct engine_requests *requests, uint64_t now_ns) {
 
 // The request goes before younger ones, because an overloaded leader refuses the end of a burst.
 static void repeat(struct engine_requests *requests, struct engine_request *request) {
-    if (request->awaiting) route_silence(requests, request->target, request->last_sent_ns);
+    if (request->awaiting) {
+        congestion_note_repeat(requests, request);
+        round_trip_back_off(requests, request);
+        route_silence(requests, request->target, request->last_sent_ns);
+    }
     request->awaiting = false;
     if (request->owned && request->endpoint != ROUTE_MAX)
         request->endpoint = route_to_node(requests, request->configured, request->attempts);
@@ -181,7 +198,10 @@ void retry_requests(struct engine_requests *requests) {
     struct engine_retry *retry = &requests->retry;
     if (requests->early.is_due) early_copy_enqueue(requests);
     if (retry->resumed_ns != 0 && requests_is_due(requests, retry->lost_ns)) {
-        EACH(engine_request, request, &retry->unanswered, queue) retry_now(requests, request);
+        EACH(engine_request, request, &retry->unanswered, queue) {
+            congestion_note_loss(requests, request);
+            retry_now(requests, request);
+        }
     }
     if (!retry->unanswered.first) {
         retry->resumed_ns = 0;

@@ -183,9 +183,11 @@ bool route_note_term(struct engine_requests *requests, uint64_t term, uint64_t l
     requests->term = term;
     if (is_first) return false;
     uint32_t named = route_find(requests, leader);
-    if (named != ROUTE_MAX)
-        requests->endpoints[named].silent =
-            min_u32(requests->endpoints[named].silent, ROUTE_SILENT - 1);
+    if (named != ROUTE_MAX) {
+        struct engine_endpoint *winner = &requests->endpoints[named];
+        winner->silent = min_u32(winner->silent, ROUTE_SILENT - 1);
+        winner->backoff_until_ns = 0;
+    }
     if (route_follow(requests, ROUTE_MAX, leader)) {
         requests->leaderless_ns = 0;
         retry_all_at(requests, requests->leader);

@@ -38,6 +38,7 @@ static uint64_t question_due_ns(const struct engine_requests *requests) {
     } else {
         uint64_t trip_ns = requests->measured ? requests->round_trip_ns + 4 * requests->variation_ns
                                               : SEEK_NS_FIRST;
+        trip_ns = max_u64(trip_ns, round_trip_backoff_ns(requests, requests->leader) / 2);
         if (is_a_poor_guess(requests)) trip_ns = 0;
         if (requests->endpoint_count > 1) since_ns = silent_since_ns(requests);
         first_ns = time_add(since_ns, max_u64(trip_ns, SEEK_NS_MIN));

@@ -8,9 +8,16 @@
 #define PADDING_MAX 256u
 
 // When a request that is sent now, after so many attempts in vain, is sent again.
-OUT_OF_LINE static uint64_t retry_time_ns(struct engine_requests *requests, uint32_t attempts) {
-    return requests->now_ns +
-           requests_backoff(requests, round_trip_timeout_ns(requests), RETRY_NS_MAX, attempts);
+OUT_OF_LINE static uint64_t retry_time_ns(struct engine_requests *requests,
+                                          const struct engine_request *request, uint32_t target,
+                                          uint32_t attempts) {
+    uint64_t ns =
+        requests_backoff(requests, round_trip_timeout_ns(requests), RETRY_NS_MAX, attempts);
+    uint64_t backoff_ns = round_trip_backoff_ns(requests, target);
+    // A renewal must get several tries while its lease lasts.
+    if (backoff_ns > ns && request_renews(request) && request->deadline_ns > requests->now_ns)
+        backoff_ns = min_u64(backoff_ns, (request->deadline_ns - requests->now_ns) / 4);
+    return requests->now_ns + (backoff_ns > ns ? requests_jitter(requests, backoff_ns) : ns);
 }
 
 // False: the frame is full.
@@ -68,7 +75,8 @@ static void ask_for_cluster_again(struct engine_requests *requests,
     wire_begin(&writer, requests->frame, sizeof requests->frame, 0, 0, 0);
     (void)write_request(&writer, requests->learn_request);
     request_sleep(requests, requests->learn_request,
-                  retry_time_ns(requests, requests->learn_request->attempts));
+                  retry_time_ns(requests, requests->learn_request, requests->leader,
+                                requests->learn_request->attempts));
     note_sent(requests, requests->learn_request, requests->leader);
     send_finish_datagram(requests, datagram, &writer, requests->leader);
 }
@@ -85,7 +93,7 @@ OUT_OF_LINE FLATTENED static void write_queue(struct engine_requests *requests,
         if (!write_request(&writer, request)) break;
         if (request_attempts_since_redirect(request) - request->early_copies != attempts) {
             attempts = request_attempts_since_redirect(request) - request->early_copies;
-            retry_ns = retry_time_ns(requests, attempts);
+            retry_ns = retry_time_ns(requests, request, target, attempts);
         }
         note_sent(requests, request, target);
         list_shift(queue);

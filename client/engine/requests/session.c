@@ -219,6 +219,7 @@ static inline void enter_session(struct engine_requests *requests, struct engine
 }
 
 static bool blocks_window(struct engine_requests *requests, const struct engine_request *oldest) {
+    if (congestion_is_holding(requests, oldest)) return oldest->young_ns == NEVER;
     uint64_t since_ns = oldest->attempts > 0 ? oldest->first_sent_ns : requests->now_ns;
     return oldest->was_busy || requests_is_due(requests, since_ns + BLOCKED_NS);
 }

@@ -32,6 +32,8 @@ struct engine_endpoint {
     bool member;          // in the newest table that the engine has seen
     struct path path;     // whether long frames get through
     uint64_t probed_ns;
+    // round_trip.c: after a repeat, requests to this node wait at least so long, until that time.
+    uint64_t backoff_ns, backoff_until_ns;
     uint64_t proof; // a cookie from the node, which shows it that our address is real
     // subscription.c
     uint64_t subscribe_ns;    // when the engine next subscribes at this node
@@ -145,6 +147,7 @@ struct engine_request {
     bool persists;      // a release that its caller can't repeat: it outlasts a refusal
     bool postponed;     // was denied, and waits for new credentials
     bool sent_once;     // the request is never sent again
+    bool is_excluded;   // takes no room in the congestion window
     bool doubled;       // a copy other than the last one may have been executed, or may still be
     uint8_t configured; // the caller's question for one node: the endpoint that it has named
     uint8_t early_copies; // among its attempts since the last redirection
@@ -211,6 +214,22 @@ struct engine_retry {       // retry.c
     struct list probes;  // the few requests that are repeated by their own timers
     uint64_t resumed_ns; // when the leader began to answer again; 0: it has not
     uint64_t lost_ns;    // after resumed_ns: when the unanswered requests count as lost
+};
+
+struct engine_congestion { // congestion.c. Sizes are in requests
+    uint32_t free_up_to;   // no request waits while engine_requests.for_leader is at most this
+    uint32_t window;
+    uint32_t threshold;        // up to this size, the window doubles with each round trip
+    uint32_t credit;           // towards the next step beyond it
+    uint32_t excluded;         // OPEN requests for the leader that take no room
+    struct list held;          // OPEN requests that were not sent yet
+    uint64_t replies;          // their counter when the window last grew
+    uint64_t answered_sent_ns; // when the last request was sent that was answered without a repeat
+    uint64_t cut_ns;           // losses of requests that were sent before it don't count
+    struct engine_congestion_undo {
+        uint64_t session, sequence; // of the request whose loss has caused the last cut
+        uint32_t window, threshold; // before the cut. 0: there is nothing to undo
+    } undo;
 };
 
 struct engine_early_copies { // early_copy.c: repeats before the timer, as a tail loss probe
@@ -331,6 +350,7 @@ struct engine_requests {
     struct list finished;
     struct engine_waiting waiting;
     struct engine_retry retry;
+    struct engine_congestion congestion;
     struct engine_early_copies early;
     struct engine_abandoned abandoned;
     struct engine_gso gso_batch;

@@ -23,6 +23,8 @@ static void fly(struct harness *harness, bool to_client, uint32_t node, uint64_t
                 const void *bytes, uint32_t length) {
     uint32_t copies = chance(harness, harness->loss) ? 0 : 1;
     if (chance(harness, harness->duplication)) copies++;
+    bool is_full = harness->line_free_ns > harness->now_ns + harness->line_queue_ns;
+    if (!to_client && harness->line_queue_ns != 0 && is_full) return;
     for (; copies > 0; copies--) {
         struct flight *flight = harness->flights;
         while (flight->used) flight++;

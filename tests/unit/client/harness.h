@@ -35,9 +35,10 @@ struct harness {
     uint64_t uplink_ns; // in addition, from the client to the nodes
     uint64_t byte_ns;   // that line sends one datagram after the other, and takes this for a byte
     uint64_t line_free_ns;
-    bool cut[FAKE_NODES]; // nothing passes to or from it
-    bool deaf;            // nothing reaches the client
-    bool loses_gso;       // all but their first datagram
+    uint64_t line_queue_ns; // not 0: the line drops datagrams that would wait longer
+    bool cut[FAKE_NODES];   // nothing passes to or from it
+    bool deaf;              // nothing reaches the client
+    bool loses_gso;         // all but their first datagram
     uint64_t sent, pumps;
     // Called for each request that the client sends; or NULL.
     void (*watch)(struct harness *harness, uint32_t node, const struct wire_request *request);

@@ -1,7 +1,7 @@
 # The tests of the engine share a virtual network and a cluster without Raft.
 names = ['engine', 'seek', 'locks', 'holding', 'orphans', 'several', 'watch', 'groups', 'session', 'many',
   'timers', 'feed', 'refusals', 'commit', 'keeping', 'tasks', 'shortcuts', 'agree', 'abandoned', 'renewals',
-  'invariants']
+  'invariants', 'congestion']
 engine_fakes = files('fake_cluster.c', 'fake_watch.c', 'harness.c', '../../../dataplane/node/watch/watch_past.c')
 sources = engine_fakes
 foreach name : names

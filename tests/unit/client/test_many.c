@@ -164,7 +164,7 @@ static void a_full_table_of_sessions_only_slows_changes_down(void **state) {
     assert_null(engine_problem(h->engine));
     h->fake.before = NULL;
     start_adds(h, MANY);
-    all_succeed_within(h, 5 * MS);
+    all_succeed_within(h, 7 * MS); // the congestion window has yet to grow
     harness_close(h);
 }
 
@@ -355,8 +355,10 @@ static void gso_pauses_if_batches_never_arrive(void **state) {
     start_adds(h, MANY);
     all_succeed_within(h, 100 * MS);
     assert_true(counter(h, ENGINE_COUNT_GSO_LOST) > 0);
+    uint64_t resent = counter(h, ENGINE_COUNT_REQUESTS_RESENT);
     start_adds(h, MANY);
-    all_succeed_within(h, 5 * MS);
+    all_succeed_within(h, 15 * MS); // the losses have shrunk the congestion window
+    assert_int_equal(counter(h, ENGINE_COUNT_REQUESTS_RESENT), resent);
     harness_close(h);
 }
 
