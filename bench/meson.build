@@ -5,6 +5,8 @@ conclave_bench = executable('conclave-bench', load_program, processor_check_sour
 # Scripts know it by this name.
 load = custom_target(input: conclave_bench, output: 'load', command: ['ln', '-f', '@INPUT@', '@OUTPUT@'],
   build_by_default: true)
+workload_deps = [client_dep, declare_dependency(include_directories: inc_wire)]
+processes = executable('processes', 'workloads/processes.c', dependencies: workload_deps) # a test runs it too
 
 if not get_option('bench')
   subdir_done()
@@ -16,7 +18,6 @@ executable('floor_tail', 'floor/floor_tail.c', dependencies: [latency_dep, wire_
 
 pairs = executable('pairs', 'workloads/pairs.c', 'workloads/locker.c', link_with: load_lib, dependencies: load_deps)
 executable('failover', 'workloads/failover.c', 'workloads/locker.c', link_with: load_lib, dependencies: load_deps)
-workload_deps = [client_dep, declare_dependency(include_directories: inc_wire)]
 foreach name : ['crowd', 'kept', 'large', 'snapshot']
   executable(name, 'workloads' / name + '.c', dependencies: workload_deps)
 endforeach

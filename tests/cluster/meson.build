@@ -130,7 +130,7 @@ endforeach
 foreach name, how : {'crowds': ['Quick', 'ci', 12], 'crowds_watches': ['Watches', 'release', 40],
     'crowds_floods': ['Floods', 'release', 30]}
   test(name, python_test, args: [meson.project_build_root(), files('test_crowds.py'), how[0]],
-    depends: [subnet_programs, conclave_bench], suite: ['cluster', how[1]], is_parallel: how[1] == 'ci',
+    depends: [subnet_programs, conclave_bench, processes], suite: ['cluster', how[1]], is_parallel: how[1] == 'ci',
     env: unfilled, timeout: cluster_timeout, priority: how[2])
 endforeach
 test('thread_limit', python_test, args: [meson.project_build_root(), files('test_thread_limit.py')],

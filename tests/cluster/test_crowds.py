@@ -3,7 +3,9 @@
 Class Quick runs beside other tests, so it has a longer election timeout. The others need the machine for themselves.
 """
 
+import json
 import sys
+import time
 import unittest
 from contextlib import contextmanager
 
@@ -45,7 +47,6 @@ class Case(unittest.TestCase):
 
     @contextmanager
     def slow_links(self, cluster, rate):
-        """Read counters outside the block: on a full link, their answers compete with those for the crowd."""
         hosts = cluster.hosts.values() if rate else ()
         for host in hosts:
             host.limit_rate(rate)
@@ -58,6 +59,8 @@ class Case(unittest.TestCase):
             with self.no_election(cluster), self.no_drops(cluster), self.slow_links(cluster, rate):
                 cluster.conclave("put", "key", "2" + LONG)
                 print(f"{port}, {hosts} hosts, {rate or 'no limit'}: all had it within {watchers.await_value(2)} ms")
+                if rate:  # an idle watcher asks for events and for the members, once a second each
+                    eventually(lambda: requests_per_second(cluster) < 3 * hosts, "a calm link")
             if rate:
                 self.assertGreater(total(cluster, "frame.tx_held"), hosts // 2)
             if port == "dpdk":
@@ -75,6 +78,12 @@ class Case(unittest.TestCase):
 
 def total(cluster, name):
     return sum(cluster.counter(number, name) for number in cluster.nodes)
+
+
+def requests_per_second(cluster):
+    began, before = time.monotonic(), total(cluster, "node.requests")
+    time.sleep(1)
+    return (total(cluster, "node.requests") - before) / (time.monotonic() - began)
 
 
 class Quick(Case):
@@ -115,3 +124,12 @@ class Floods(Case):
         for port in PORTS:
             with self.subTest(port):
                 self.flood(port, None, "-m", "put", "-c", 512, "--separate")
+
+    def test_256_processes_make_no_more_work_than_their_calls(self):
+        with self.cluster("udp") as cluster, self.no_election(cluster):
+            variables = cluster.variables()
+            words = program("bench/processes"), variables["CONCLAVE_ENDPOINTS"], 256, 2
+            done = self.subnet.add_host().run(*words, env=variables)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        print(done.stdout)
+        self.assertLess(json.loads(done.stdout)["datagrams_per_pair"], 6)  # a pair needs 2
