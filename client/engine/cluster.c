@@ -89,7 +89,9 @@ uint64_t engine_session(const struct engine *engine) {
 }
 
 uint64_t engine_round_trip_ns(const struct engine *engine) {
-    return engine->requests.measured ? engine->requests.round_trip_ns : NEVER;
+    const struct engine_requests *requests = &engine->requests;
+    if (!requests->measured) return NEVER;
+    return max_u64(requests->round_trip_ns, requests->endpoints[requests->leader].backoff_ns);
 }
 
 bool engine_has_results(const struct engine *engine) {

@@ -256,8 +256,9 @@ uint64_t engine_session(const struct engine *engine); // the first session; 0: n
 // and the delayed requests of that process are refused from then on.
 void engine_inherit_session(struct engine *engine, uint64_t session);
 uint64_t engine_leader(const struct engine *engine); // the endpoint that gets requests at present
-uint64_t engine_round_trip_ns(const struct engine *engine); // smoothed. UINT64_MAX: not known
-bool engine_has_results(const struct engine *engine);       // true: the next tick reports some
+// Smoothed, or the backed-off timeout while replies are late. UINT64_MAX: not known.
+uint64_t engine_round_trip_ns(const struct engine *engine);
+bool engine_has_results(const struct engine *engine); // true: the next tick reports some
 // A sentence that says why nothing goes forward, or which table of the cluster was full. NULL:
 // there is no problem.
 const char *engine_problem(const struct engine *engine);

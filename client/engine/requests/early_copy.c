@@ -59,7 +59,7 @@ uint64_t early_copy_due_ns(const struct engine_requests *requests) {
     if (!oldest || requests->early.credit < COPY_COST || !may_copy(requests, oldest)) return NEVER;
     // In the Byzantine mode a request goes to all nodes, and some of them are enough.
     if (!requests->measured || requests_agree(requests)) return NEVER;
-    if (round_trip_backoff_ns(requests, oldest->target) != 0) return NEVER;
+    if (requests->endpoints[oldest->target].backoff_ns != 0) return NEVER;
     uint64_t wait_ns = (round_trip_longest_ns(requests) + requests->early.margin_ns)
                        << oldest->early_copies;
     return wait_ns <= MARGIN_NS_MAX ? oldest->last_sent_ns + wait_ns : NEVER;

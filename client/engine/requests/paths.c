@@ -59,15 +59,16 @@ static bool send_probe(struct engine_requests *requests, struct engine_datagram 
     struct engine_endpoint *endpoint = &requests->endpoints[paths->endpoint];
     bool is_long = paths->probes % 2 == 0;
     if (!requests_is_due(requests, paths->due_ns)) return false;
-    if (is_long && paths->probes < 2 * ROUNDS && endpoint->path.long_answered) {
+    // A node that says nothing at all is down or overloaded, and further rounds would show nothing.
+    bool is_settled = endpoint->path.long_answered || endpoint->heard_ns < endpoint->probed_ns;
+    if (is_long && paths->probes < 2 * ROUNDS && is_settled) {
         paths->probes = 0;
         return false;
     }
     if (is_long && path_begin_round(&endpoint->path))
         requests_count(requests, ENGINE_COUNT_PATHS_NARROW);
-    uint64_t backoff_ns = round_trip_backoff_ns(requests, paths->endpoint);
     if (!is_long)
-        paths->due_ns = requests->now_ns + max_u64(round_trip_timeout_ns(requests), backoff_ns);
+        paths->due_ns = requests->now_ns + round_trip_patience_ns(requests, paths->endpoint);
     paths->probes--;
     struct wire_writer writer;
     send_begin_frame(requests, &writer, 0);

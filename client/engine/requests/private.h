@@ -190,12 +190,11 @@ bool revoked_postpone(struct engine_requests *requests, struct engine_request *r
 void round_trip_measure(struct engine_requests *requests, const struct engine_request *answered);
 // The request's own timer has run out, and it is sent again.
 void round_trip_back_off(struct engine_requests *requests, const struct engine_request *request);
-// The least time that a request to this node waits for its reply. 0: the node is not backed off.
-static inline uint64_t round_trip_backoff_ns(const struct engine_requests *requests,
-                                             uint32_t endpoint) {
-    const struct engine_endpoint *node = &requests->endpoints[endpoint];
-    return requests->now_ns < node->backoff_until_ns ? node->backoff_ns : 0;
-}
+// Before a request goes to this node. Nothing is forgotten in between, or timers would move.
+void round_trip_forget_old(struct engine_requests *requests, uint32_t endpoint);
+void round_trip_note_stale(struct engine_requests *requests, const struct wire_reply *reply);
+// The timeout for messages that can wait. What delays the leader often delays all nodes.
+uint64_t round_trip_patience_ns(const struct engine_requests *requests, uint32_t endpoint);
 // Few round trips take longer than this. At least one round trip must have been measured.
 static inline uint64_t round_trip_longest_ns(const struct engine_requests *requests) {
     // Replies that arrive together have taken equally long, which hides the variation.

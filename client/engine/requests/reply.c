@@ -215,6 +215,7 @@ void request_reply(struct engine_requests *requests, uint32_t from,
     } else if (!request) {
         requests_count(requests, ENGINE_COUNT_DROP_STALE);
         early_copy_note_stale(requests, reply);
+        round_trip_note_stale(requests, reply);
         congestion_note_stale(requests, reply);
         if (reply->op == WIRE_OP_FEED) question_note_stale(requests, reply);
         if (reply->op == WIRE_OP_COMMIT) requests->hooks->late_commit(requests, reply);

@@ -186,7 +186,7 @@ bool route_note_term(struct engine_requests *requests, uint64_t term, uint64_t l
     if (named != ROUTE_MAX) {
         struct engine_endpoint *winner = &requests->endpoints[named];
         winner->silent = min_u32(winner->silent, ROUTE_SILENT - 1);
-        winner->backoff_until_ns = 0;
+        winner->backoff_ns = 0;
     }
     if (route_follow(requests, ROUTE_MAX, leader)) {
         requests->leaderless_ns = 0;

@@ -25,6 +25,14 @@ static bool is_a_poor_guess(const struct engine_requests *requests) {
     return requests->trouble == TROUBLE_SILENT && requests->leader != requests->leader_confirmed;
 }
 
+// A crowd that has long waited for its leader must not begin again with the quickest questions. But
+// an address that has never answered may belong to no node.
+static uint64_t shortest_pause_ns(const struct engine_requests *requests) {
+    bool is_stranger = requests->endpoints[requests->leader].heard_ns == 0;
+    if (is_stranger || requests->leader_confirmed == ROUTE_MAX) return SEEK_NS_MIN;
+    return max_u64(requests->endpoints[requests->leader_confirmed].backoff_ns / 4, SEEK_NS_MIN);
+}
+
 // When to ask the next node. NEVER: there is no reason to ask.
 static uint64_t question_due_ns(const struct engine_requests *requests) {
     uint64_t since_ns = NEVER, first_ns;
@@ -38,13 +46,15 @@ static uint64_t question_due_ns(const struct engine_requests *requests) {
     } else {
         uint64_t trip_ns = requests->measured ? requests->round_trip_ns + 4 * requests->variation_ns
                                               : SEEK_NS_FIRST;
-        trip_ns = max_u64(trip_ns, round_trip_backoff_ns(requests, requests->leader) / 2);
+        trip_ns = max_u64(trip_ns, requests->slow.peak_ns);
+        trip_ns = max_u64(trip_ns, requests->endpoints[requests->leader].backoff_ns / 2);
         if (is_a_poor_guess(requests)) trip_ns = 0;
         if (requests->endpoint_count > 1) since_ns = silent_since_ns(requests);
-        first_ns = time_add(since_ns, max_u64(trip_ns, SEEK_NS_MIN));
+        first_ns = time_add(since_ns, max_u64(trip_ns, shortest_pause_ns(requests)));
     }
     if (since_ns == NEVER || requests->seek_asked_ns < first_ns) return first_ns;
-    return requests->seek_asked_ns + max_u64(requests->seek_asked_ns - since_ns, SEEK_NS_MIN);
+    return requests->seek_asked_ns +
+           max_u64(requests->seek_asked_ns - since_ns, shortest_pause_ns(requests));
 }
 
 static void on_leader_named(void *context, const struct engine_result *result) {

@@ -11,9 +11,10 @@
 OUT_OF_LINE static uint64_t retry_time_ns(struct engine_requests *requests,
                                           const struct engine_request *request, uint32_t target,
                                           uint32_t attempts) {
+    round_trip_forget_old(requests, target);
     uint64_t ns =
         requests_backoff(requests, round_trip_timeout_ns(requests), RETRY_NS_MAX, attempts);
-    uint64_t backoff_ns = round_trip_backoff_ns(requests, target);
+    uint64_t backoff_ns = requests->endpoints[target].backoff_ns;
     // A renewal must get several tries while its lease lasts.
     if (backoff_ns > ns && request_renews(request) && request->deadline_ns > requests->now_ns)
         backoff_ns = min_u64(backoff_ns, (request->deadline_ns - requests->now_ns) / 4);

@@ -216,6 +216,13 @@ struct engine_retry {       // retry.c
     uint64_t lost_ns;    // after resumed_ns: when the unanswered requests count as lost
 };
 
+struct engine_slow_replies { // round_trip.c
+    uint64_t peak_ns;        // the slowest recent round trip, which later ones wear down ...
+    uint64_t until_ns;       // ... and which is forgotten then
+    // The last request that was answered after a repeat, and the time since its first copy.
+    uint64_t session, sequence, took_ns;
+};
+
 struct engine_congestion { // congestion.c. Sizes are in requests
     uint32_t free_up_to;   // no request waits while engine_requests.for_leader is at most this
     uint32_t window;
@@ -338,6 +345,7 @@ struct engine_requests {
     uint64_t round_trip_ns; // smoothed, RFC 6298
     uint64_t variation_ns;
     uint64_t shortest_ns; // round trip
+    struct engine_slow_replies slow;
     uint64_t sendable_ns; // what was sent before has waited for a handshake, and is not measured
 
     uint32_t request_count;

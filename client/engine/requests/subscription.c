@@ -104,9 +104,9 @@ static void subscribe(struct engine_requests *requests, struct engine_datagram *
                       uint32_t index) {
     struct engine_endpoint *endpoint = &requests->endpoints[index];
     if (endpoint->subscribe_tries == TRIES_MAX) set_generation(requests, index, 0);
+    uint64_t timeout_ns = round_trip_patience_ns(requests, index);
     endpoint->subscribe_ns =
-        requests->now_ns + requests_backoff(requests, round_trip_timeout_ns(requests),
-                                            renewal_ns(requests, index),
+        requests->now_ns + requests_backoff(requests, timeout_ns, renewal_ns(requests, index),
                                             endpoint->subscribe_tries++);
     struct wire_writer writer;
     send_begin_frame(requests, &writer, 0);

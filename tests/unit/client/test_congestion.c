@@ -74,6 +74,32 @@ static void a_slow_leader_gets_each_request_once(void **state) {
     }
 }
 
+// As on a host whose processes take the CPU from the leader now and then.
+static void slow_replies_among_quick_ones_cause_no_repeats(void **state) {
+    struct harness *h = open_wide();
+    uint64_t resent = 0;
+    for (int round = 0; round < 10; round++) {
+        if (round == 2) resent = counter(h, ENGINE_COUNT_REQUESTS_RESENT);
+        h->uplink_ns = 50 * MS;
+        call_one_by_one(h, 1);
+        harness_run(h, 100 * MS);
+        h->uplink_ns = 0;
+        call_one_by_one(h, 15);
+    }
+    // Early copies have a credit of their own.
+    assert_in_range(counter(h, ENGINE_COUNT_REQUESTS_RESENT) - resent, 0, 2);
+    harness_close(h);
+}
+
+static void a_silent_node_gets_one_round_of_probes_a_second(void **state) {
+    struct harness *h = open_wide();
+    h->deaf = true;
+    start(h, &add, 1);
+    harness_run(h, 900 * MS);
+    assert_in_range(counter(h, ENGINE_COUNT_PROBES), 2, 2 * FAKE_NODES);
+    harness_close(h);
+}
+
 static void a_quick_leader_gets_quick_repeats_again(void **state) {
     struct harness *h = open_wide();
     h->deaf = true;
@@ -174,6 +200,8 @@ static void refused_requests_take_no_room(void **state) {
 SUITE(client_congestion) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_leader_gets_each_request_once),
+        cmocka_unit_test(slow_replies_among_quick_ones_cause_no_repeats),
+        cmocka_unit_test(a_silent_node_gets_one_round_of_probes_a_second),
         cmocka_unit_test(a_quick_leader_gets_quick_repeats_again),
         cmocka_unit_test(a_burst_keeps_its_order_and_doubles_with_each_round_trip),
         cmocka_unit_test(a_thin_link_stays_busy_and_drops_little),
