@@ -1,6 +1,6 @@
 // The public functions of an agent, including opening and closing. A call passes the *gate* before
-// it touches a handle. Closing shuts the gate, and waits until the calls inside have left. That is
-// quick.
+// it touches a handle. Closing shuts the gate, wakes the calls inside, and waits until they have
+// left. That is quick.
 #include <time.h>
 
 #include "agent_parts.h"
@@ -43,6 +43,8 @@ static bool is_inherited(const conclave_agent_t *agent) {
     HANDLE_USE((agent)->groups[0].handle, ##__VA_ARGS__)
 #define AGENT_USE_WITH_STATUS(agent) AGENT_USE(agent, CONCLAVE_CLOSED, CONCLAVE_OTHER_THREAD)
 #define NOTHING
+
+static _Thread_local const conclave_agent_t *running; // this thread is in conclave_agent_run()
 
 // ---------------------------------------------------------------- opening
 
@@ -144,6 +146,7 @@ enum conclave_status conclave_agent_open(const struct conclave_agent_options *op
 // ---------------------------------------------------------------- closing
 
 static enum conclave_status end_item(struct agent_item *item) {
+    if (item) agent_item_end_wait(item);
     switch (item ? item->state : AGENT_FREE) {
     case AGENT_PARKED:
     case AGENT_RUNNING:
@@ -199,15 +202,26 @@ static void close_items(conclave_agent_t *agent) {
     agent->has_ended = true;
 }
 
+static void post_close(conclave_agent_t *agent) {
+    if (agent->queue)
+        queue_add(agent->queue,
+                  &(struct conclave_completion){CONCLAVE_COMPLETION_POST, CONCLAVE_CLOSED});
+}
+
 static void finish_closing(conclave_agent_t *agent) {
     if (is_inherited(agent))
         agent->has_ended = true;
     else
         close_items(agent);
     free_parts(agent);
-    if (agent->queue)
-        queue_add(agent->queue,
-                  &(struct conclave_completion){CONCLAVE_COMPLETION_POST, CONCLAVE_CLOSED});
+    post_close(agent);
+}
+
+static void wake_callers(conclave_agent_t *agent) {
+    HANDLE_USE(agent->groups[0].handle);
+    EACH(agent_caller, caller, &agent->callers, link) {
+        if (caller->item) agent_item_end_wait(caller->item);
+    }
 }
 
 void conclave_agent_close(conclave_agent_t *agent) {
@@ -215,6 +229,12 @@ void conclave_agent_close(conclave_agent_t *agent) {
     if (atomic_fetch_or(&agent->gate, AGENT_CLOSED) & AGENT_CLOSED) return;
     const conclave_t *handle = agent->groups[0].handle;
     if (agent->options.polled && handle_calls_back(handle)) return; // the poll finishes it
+    if (running == agent) { // a signal handler has called exit(), so that call never leaves
+        agent->is_abandoned = true;
+        post_close(agent);
+        return;
+    }
+    if (!agent->options.polled && !is_inherited(agent)) wake_callers(agent);
     // In a child of fork(), the threads inside the gate may not exist.
     while (atomic_load(&agent->gate) != AGENT_CLOSED && !is_inherited(agent))
         (void)nanosleep(&(struct timespec){.tv_nsec = LEAVE_PAUSE_NS}, NULL);
@@ -224,6 +244,7 @@ void conclave_agent_close(conclave_agent_t *agent) {
 void conclave_agent_free(conclave_agent_t *agent) {
     if (!agent) return;
     conclave_agent_close(agent);
+    if (agent->is_abandoned) return;
     conclave_queue_close(agent->queue);
     free(agent);
 }
@@ -242,14 +263,27 @@ static enum conclave_status begin_item(conclave_agent_t *agent,
     return agent_hold_end(agent_item_find(agent, call->item)) ?: CONCLAVE_UNKNOWN;
 }
 
+static bool is_watch(const struct conclave_agent_call *call) {
+    return call->operation == CONCLAVE_AGENT_WATCH || call->operation == CONCLAVE_AGENT_OBSERVE;
+}
+
 static enum conclave_status
 start_item(struct agent_item *item, const struct conclave_agent_call *call, const char **reason) {
     if (call->operation == CONCLAVE_AGENT_ACQUIRE || call->operation == CONCLAVE_AGENT_OPEN_LEASE ||
         call->operation == CONCLAVE_AGENT_UPGRADE)
         return agent_hold_start(item, call, reason);
-    if (call->operation == CONCLAVE_AGENT_WATCH || call->operation == CONCLAVE_AGENT_OBSERVE)
-        return agent_watch_start(item, call);
-    return agent_run_start(item, call, reason);
+    return is_watch(call) ? agent_watch_start(item, call) : agent_run_start(item, call, reason);
+}
+
+// `item` may be NULL after a refusal.
+static enum conclave_status finish_start(conclave_agent_t *agent, struct agent_item *item,
+                                         enum conclave_status status,
+                                         struct conclave_receipt *receipt) {
+    if (status == CONCLAVE_LIMIT)
+        engine_note(agent->groups[0].handle->engine, ENGINE_COUNT_CALLS_REFUSED);
+    if (item && status == CONCLAVE_OK) receipt->item = item->id;
+    if (item && status != CONCLAVE_OK) agent_item_free(item);
+    return status;
 }
 
 enum conclave_status conclave_agent_start(conclave_agent_t *agent,
@@ -260,10 +294,54 @@ enum conclave_status conclave_agent_start(conclave_agent_t *agent,
     AGENT_USE_WITH_STATUS(agent);
     enum conclave_status status = begin_item(agent, call, receipt, &item);
     if (item) status = start_item(item, call, &receipt->reason);
-    if (status == CONCLAVE_LIMIT)
-        engine_note(agent->groups[0].handle->engine, ENGINE_COUNT_CALLS_REFUSED);
-    if (item && status == CONCLAVE_OK) receipt->item = item->id;
-    if (item && status != CONCLAVE_OK) agent_item_free(item);
+    return finish_start(agent, item, status, receipt);
+}
+
+// A binding that has given `done` has a wait of its own, whose end needs no lock.
+static void await_item(conclave_t *handle, const struct agent_caller *caller, uint32_t wait_ms) {
+    uint64_t now_ns = handle_now_ns(), end_ns = now_ns + wait_ms * MS_NS;
+    handle_begin_polling(handle);
+    while (caller->item && now_ns < end_ns &&
+           (caller->result || background_is_receiver(handle->background)) &&
+           handle_await(handle, end_ns - now_ns))
+        now_ns = handle_now_ns();
+}
+
+static enum conclave_status run_call(conclave_agent_t *agent,
+                                     const struct conclave_agent_call *call, uint32_t wait_ms,
+                                     struct conclave_receipt *receipt,
+                                     const struct conclave_result **result) {
+    struct agent_caller caller = {.thread = pthread_self()};
+    AGENT_USE_WITH_STATUS(agent);
+    // The close may have woken all callers since this one has passed the gate.
+    if (atomic_load(&agent->gate) & AGENT_CLOSED) return CONCLAVE_CLOSED;
+    enum conclave_status status = begin_item(agent, call, receipt, &caller.item);
+    struct agent_item *item = caller.item;
+    if (!item) return finish_start(agent, NULL, status, receipt);
+    conclave_t *handle = item->group->handle;
+    caller.result = call->done ? NULL : result;
+    item->caller = &caller;
+    list_append(&agent->callers, &caller.link);
+    if (!is_watch(call)) background_begin_receiving(handle, true);
+    status = finish_start(agent, item, start_item(item, call, &receipt->reason), receipt);
+    if (!is_watch(call)) await_item(handle, &caller, wait_ms);
+    handle_end_waiting(handle);
+    if (caller.item) agent_item_end_wait(caller.item);
+    list_remove(&caller.link);
+    return status;
+}
+
+enum conclave_status conclave_agent_run(conclave_agent_t *agent,
+                                        const struct conclave_agent_call *call, uint32_t wait_ms,
+                                        struct conclave_receipt *receipt,
+                                        const struct conclave_result **result) {
+    if (result) *result = NULL;
+    if (wait_ms == 0 || agent->options.polled) return conclave_agent_start(agent, call, receipt);
+    POSTPONE_CANCEL();
+    *receipt = (struct conclave_receipt){0};
+    running = agent;
+    enum conclave_status status = run_call(agent, call, wait_ms, receipt, result);
+    running = NULL;
     return status;
 }
 

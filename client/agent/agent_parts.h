@@ -81,6 +81,13 @@ struct agent_claim { // what an acquire needs to begin again
     char text[CONCLAVE_VALUE_MAX]; // the further names, or the value
 };
 
+struct agent_caller {      // a thread in conclave_agent_run()
+    struct list_link link; // in the agent's `callers`
+    pthread_t thread;
+    struct agent_item *item;               // NULL: the wait is over
+    const struct conclave_result **result; // NULL: it goes to `done` or to the queue
+};
+
 struct agent_item {
     struct list_link link; // in `free_items`, `lost_items`, `parked` or a lease's `waiters`
     struct conclave_agent *agent;
@@ -92,6 +99,7 @@ struct agent_item {
     enum conclave_status loss; // the reason, with AGENT_PARTLY and AGENT_LOST
     void *context;
     conclave_agent_fn done;
+    struct agent_caller *caller; // or NULL
     struct agent_lease *lease;
     struct conclave_grant grant;
     struct agent_waiter *waiter; // these three belong to waiting.c
@@ -146,6 +154,7 @@ struct agent_group {
 struct conclave_agent {
     _Atomic uint32_t gate;                 // the number of calls in progress, and AGENT_CLOSED
     bool has_ended;                        // the items are gone, so callbacks do nothing
+    bool is_abandoned;                     // it was closed in the middle of a call, and stays
     struct conclave_agent_options options; // with their defaults
     _Atomic uint32_t watchdog_ms;          // 0: none
     atomic_bool program_gives_signs;       // the program has called conclave_agent_alive()
@@ -154,6 +163,7 @@ struct conclave_agent {
     uint32_t group_count, leases_max;
     struct agent_group groups[CONCLAVE_GROUPS_MAX];
     uint64_t serial; // is part of each id, so that other agents refuse the id
+    struct list callers;
     struct list free_items, lost_items;
     struct agent_item **chunks; // arrays of AGENT_CHUNK_ITEMS
     uint32_t chunk_count;
@@ -186,6 +196,7 @@ struct agent_item *agent_item_new(struct agent_group *group,
                                   const struct conclave_agent_call *call);
 struct agent_item *agent_item_find(const conclave_agent_t *agent, uint64_t id); // or NULL
 bool agent_item_is_foreign(const conclave_agent_t *agent, uint64_t id);         // of another agent
+void agent_item_end_wait(struct agent_item *item); // wakes the item's caller, if it has one
 void agent_item_leave_lease(struct agent_item *item);
 void agent_item_free(struct agent_item *item);     // the item also leaves its lease
 void agent_item_remember(struct agent_item *item); // the same, but the item stays as AGENT_LOST

@@ -1,6 +1,7 @@
 // The table of items. It grows in chunks, so items never move. An id consists of the agent's serial
 // number, the number of earlier uses of the slot, and the slot's index.
 #include "agent_parts.h"
+#include "result_copy.h"
 
 #define INDEX_MASK   ((1ull << AGENT_INDEX_BITS) - 1)
 #define SERIAL_SHIFT 52u
@@ -63,6 +64,16 @@ bool agent_item_is_foreign(const conclave_agent_t *agent, uint64_t id) {
     return (id & SERIAL_MASK) != agent->serial;
 }
 
+void agent_item_end_wait(struct agent_item *item) {
+    struct agent_caller *caller = item->caller;
+    if (!caller) return;
+    item->caller = NULL;
+    caller->item = NULL;
+    if (caller->thread == pthread_self()) return;
+    HANDLE_USE(item->group->handle); // a callback has only reserved the lock
+    handle_wake(item->group->handle, caller->thread);
+}
+
 void agent_item_leave_lease(struct agent_item *item) {
     struct agent_lease *lease = item->lease;
     if (!lease) return;
@@ -78,6 +89,7 @@ static void tell_waiters(struct agent_item *item) {
 void agent_item_free(struct agent_item *item) {
     conclave_agent_t *agent = item->agent;
     tell_waiters(item);
+    agent_item_end_wait(item);
     item->state = AGENT_FREE;
     item->id = agent->serial | ((item->id + INDEX_MASK + 1) & ~SERIAL_MASK);
     list_append(&agent->free_items, &item->link);
@@ -120,9 +132,12 @@ void agent_finish(struct agent_item *item, const struct conclave_result *result)
         result = &failure;
     }
     completion.result = result;
+    const struct conclave_result **copy = item->caller ? item->caller->result : NULL;
+    bool is_copied = copy && (*copy = copy_result_to_heap(result)) != NULL;
+    agent_item_end_wait(item);
     if (item->state != AGENT_HELD) agent_item_free(item);
     if (done)
         done(completion.context, &completion);
-    else
+    else if (!is_copied)
         agent_tell(item->agent, &completion);
 }

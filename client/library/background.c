@@ -2,13 +2,16 @@
 // A *ring* is the set of handles that one such thread drives. See background.h.
 #include "background.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <signal.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <time.h>
 
 #include "clocks.h"
 #include "common/list.h"
+#include "futex.h"
 #include "handle.h"
 
 // fork() waits this long for a moment without callbacks, so that the child does not inherit a mutex that
@@ -28,7 +31,18 @@
 struct sleeper {           // a thread in background_await()
     struct list_link link; // in background.sleepers or .woken
     pthread_t thread;
-    pthread_cond_t woken;
+    _Atomic uint32_t sleeps; // a futex. Unlike the wait for a condition, a signal ends its wait
+};
+
+struct receiver {
+    pthread_t thread;   // 0: there is none
+    conclave_t *handle; // whose socket the ring's thread does not watch
+    uint64_t end_ns;
+    uint64_t sleeps_until_ns; // 0: it is awake, and will see new timers
+    bool runs_callbacks;
+    bool is_in_round;
+    void (*passed)(void *context); // for the ring's thread to call; or NULL
+    void *context;
 };
 
 // The threads that report losses behind a blocked callback, or while the program is away. They start
@@ -64,6 +78,10 @@ struct background {
     bool running, stopping;
     int wake_fd;
     uint64_t sleeps_until_ns; // 0: the thread is awake, or has been woken
+    uint64_t woken_for_ns;    // the timer for which it was last woken
+    struct receiver receiver;
+    int receiver_wake_fd;
+    bool has_called_back; // since the last blocking call began
     struct notifiers notifiers;
     struct {
         void (*run)(conclave_t *ring); // NULL: the thread does not exist
@@ -167,14 +185,30 @@ static void wake_thread(struct background *background) {
     (void)eventfd_write(background->wake_fd, 1);
 }
 
+static bool receiver_is_awake_at(const struct background *background, uint64_t time_ns) {
+    return background->receiver.thread != 0 && background->receiver.sleeps_until_ns <= time_ns;
+}
+
 static void wake_if_needed(struct background *background) {
-    if (background->sleeps_until_ns != 0 &&
-        handle_ring_due_ns(background->ring) < background->sleeps_until_ns)
-        wake_thread(background);
+    if (background->sleeps_until_ns == 0) return;
+    uint64_t due_ns = handle_ring_due_ns(background->ring);
+    if (due_ns >= background->sleeps_until_ns || receiver_is_awake_at(background, due_ns)) return;
+    background->woken_for_ns = due_ns;
+    wake_thread(background);
+}
+
+static void announce_progress(struct background *background) {
+    for (struct list_link *link; (link = list_pop(&background->woken)) != NULL;) {
+        struct sleeper *sleeper = OBJECT_OF(link, sleeper, link);
+        sleeper->sleeps = 0;
+        futex_wake(&sleeper->sleeps);
+    }
+    (void)pthread_cond_broadcast(&background->processed);
 }
 
 OUT_OF_LINE void background_unlock(struct background *background) {
     if (--background->depth > 0) return;
+    if (background->woken.first && background->caller == 0) announce_progress(background);
     wake_if_needed(background);
     atomic_store_explicit(&background->user, 0, memory_order_relaxed);
     (void)pthread_mutex_unlock(&background->mutex);
@@ -206,17 +240,12 @@ static void init_condition(pthread_cond_t *condition) {
     (void)pthread_condattr_destroy(&monotonic);
 }
 
-static void step_out_until(struct background *background, pthread_cond_t *condition,
-                           uint64_t wait_ns) {
+void background_wait(struct background *background, uint64_t wait_ns) {
     wake_if_needed(background);
     uint32_t depth = step_out(background);
-    wait_on(background, condition, wait_ns);
+    wait_on(background, &background->processed, wait_ns);
     if (is_reserved(background)) wait_for_callback(background);
     step_in(background, depth);
-}
-
-void background_wait(struct background *background, uint64_t wait_ns) {
-    step_out_until(background, &background->processed, wait_ns);
 }
 
 static struct list *sleepers_like(struct background *background, pthread_t thread) {
@@ -224,25 +253,26 @@ static struct list *sleepers_like(struct background *background, pthread_t threa
                        hash_mix((uintptr_t)thread));
 }
 
-void background_await(struct background *background, uint64_t wait_ns) {
-    struct sleeper sleeper = {.thread = pthread_self()};
-    init_condition(&sleeper.woken);
+bool background_await(struct background *background, uint64_t wait_ns) {
+    struct sleeper sleeper = {.thread = pthread_self(), .sleeps = 1};
     list_append(sleepers_like(background, sleeper.thread), &sleeper.link);
-    step_out_until(background, &sleeper.woken, wait_ns);
+    note_awaited(background);
+    uint32_t depth = background_leave(background);
+    bool uninterrupted = futex_sleep(&sleeper.sleeps, min_u64(wait_ns, SECOND_NS));
+    background_return(background, depth);
+    note_awaited(NULL);
     list_remove(&sleeper.link);
-    (void)pthread_cond_destroy(&sleeper.woken);
+    return uninterrupted;
 }
 
 void background_wake(struct background *background, pthread_t thread) {
+    if (thread == background->receiver.thread && background->receiver.sleeps_until_ns != 0) {
+        POSTPONE_CANCEL();
+        (void)eventfd_write(background->receiver_wake_fd, 1);
+    }
     EACH(sleeper, sleeper, sleepers_like(background, thread), link) {
         if (sleeper->thread == thread) list_append(&background->woken, &sleeper->link);
     }
-}
-
-static void announce_progress(struct background *background) {
-    for (struct list_link *link; (link = list_pop(&background->woken)) != NULL;)
-        (void)pthread_cond_signal(&OBJECT_OF(link, sleeper, link)->woken);
-    (void)pthread_cond_broadcast(&background->processed);
 }
 
 uint32_t background_leave(struct background *background) {
@@ -260,8 +290,15 @@ void background_return(struct background *background, uint32_t depth) {
 
 static void alert_notifiers(struct background *background);
 
+static bool must_pass_callbacks(const struct background *background) {
+    return background_is_receiver(background) && background->receiver.is_in_round &&
+           !background->receiver.runs_callbacks && background->teller == 0;
+}
+
 uint32_t background_begin_callback(struct background *background, bool is_loss) {
+    assert(!must_pass_callbacks(background) && "use handle_call_back()");
     background->caller = pthread_self();
+    background->has_called_back = true;
     if (background->teller != 0) background->notifiers.progress++;
     if (is_loss) alert_notifiers(background);
     uint32_t depth = step_out(background);
@@ -274,8 +311,9 @@ void background_end_callback(struct background *background, uint32_t depth) {
     if (background->teller != 0) wait_for_teller(background);
     background->caller = 0;
     step_in(background, depth);
-    // The ring's own thread does this at the end of its round.
-    if (background->thread != pthread_self()) announce_progress(background);
+    // These two threads do this at the end of their round.
+    if (background->thread != pthread_self() && !background_is_receiver(background))
+        announce_progress(background);
 }
 
 // Takes the mutex, whoever the lock is reserved for. False: this thread has it already, because a signal
@@ -393,6 +431,151 @@ static void *notify(void *context) {
     return NULL;
 }
 
+// ---------------------------------------------------------------- the receiver
+
+// The ring's thread polls an epoll descriptor with only the socket in it. So another thread can
+// switch the socket off and on without waking it.
+static bool watch_socket(const conclave_t *handle, int operation, uint32_t events) {
+    return epoll_ctl(handle->epoll_fd, operation, handle->transport->fd,
+                     &(struct epoll_event){.events = events}) == 0;
+}
+
+// A program without blocking calls never needs these descriptors.
+OUT_OF_LINE static bool prepare_receiving(struct background *background, conclave_t *handle) {
+    POSTPONE_CANCEL();
+    if (background->receiver_wake_fd < 0)
+        background->receiver_wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (background->receiver_wake_fd < 0) return false;
+    if (handle->has_epoll) return true;
+    handle->has_epoll = (handle->epoll_fd = epoll_create1(EPOLL_CLOEXEC)) >= 0;
+    if (handle->has_epoll && watch_socket(handle, EPOLL_CTL_ADD, EPOLLIN))
+        wake_thread(background); // it still polls the socket itself
+    else
+        handle_close_epoll(handle);
+    return handle->has_epoll;
+}
+
+// Passing a callback costs two thread switches, so it does not pay while callbacks keep coming. A
+// callback of another ring never receives, so that circles consist only of the rings' threads.
+void background_begin_receiving(conclave_t *handle, bool runs_callbacks) {
+    struct background *background = handle->background;
+    bool expects_callbacks = background->has_called_back && !runs_callbacks;
+    background->has_called_back = false;
+    if (background->receiver.thread != 0 || expects_callbacks || pthread_getspecific(driven))
+        return;
+    handle_enter(handle);
+    if (!background->running || handle->shares_transport || handle->closed) return;
+    if (!(handle->has_epoll && background->receiver_wake_fd >= 0) &&
+        !prepare_receiving(background, handle))
+        return;
+    if (!watch_socket(handle, EPOLL_CTL_MOD, 0)) return;
+    background->receiver = (struct receiver){.thread = pthread_self(),
+                                             .handle = handle,
+                                             .end_ns = handle_now_ns() + HANDLE_ROUND_NS,
+                                             .runs_callbacks = runs_callbacks};
+}
+
+static void take_socket_back(struct background *background) {
+    (void)watch_socket(background->receiver.handle, EPOLL_CTL_MOD, EPOLLIN);
+    background->receiver = (struct receiver){};
+}
+
+OUT_OF_LINE bool background_is_receiver(const struct background *background) {
+    return background->receiver.thread == pthread_self();
+}
+
+void background_end_receiving(struct background *background) {
+    if (background_is_receiver(background)) take_socket_back(background);
+}
+
+// The alarm stays with the ring's thread, which therefore notices the end of a suspend.
+static bool sleep_on_socket(struct background *background, uint64_t until_ns) {
+    struct pollfd polls[] = {{.fd = background->receiver_wake_fd, .events = POLLIN},
+                             {.fd = background->receiver.handle->transport->fd, .events = POLLIN}};
+    background->receiver.sleeps_until_ns = until_ns;
+    uint32_t depth = background_leave(background);
+    bool uninterrupted = true;
+    if (until_ns == 0)
+        (void)sched_yield();
+    else
+        uninterrupted = handle_sleep(polls, 2, until_ns);
+    background_return(background, depth);
+    if (!background_is_receiver(background)) return uninterrupted;
+    background->receiver.sleeps_until_ns = 0;
+    if (polls[0].revents) (void)eventfd_read(polls[0].fd, &(eventfd_t){0});
+    return uninterrupted;
+}
+
+bool background_receive(struct background *background, uint64_t wait_ns) {
+    POSTPONE_CANCEL();
+    struct receiver *receiver = &background->receiver;
+    uint64_t now_ns = handle_now_ns();
+    uint64_t until_ns = min_u64(handle_ring_due_ns(background->ring), receiver->end_ns);
+    until_ns = wait_ns == 0 ? 0 : min_u64(max_u64(until_ns, now_ns), now_ns + wait_ns);
+    bool uninterrupted = sleep_on_socket(background, until_ns);
+    if (!background_is_receiver(background)) return uninterrupted;
+    receiver->is_in_round = true;
+    background->waiters++;
+    background->notifiers.progress++;
+    handle_process_ring(background->ring);
+    if (background->waiters > 0) background->waiters--; // a child process begins with none
+    receiver->is_in_round = false;
+    announce_progress(background);
+    if (max_u64(now_ns, background->ring->processed_ns) >= receiver->end_ns)
+        background_end_receiving(background);
+    return uninterrupted;
+}
+
+// The lock stays reserved until the round goes on, so that nobody else begins a round.
+bool background_pass(struct background *background, void (*function)(void *), void *context) {
+    struct receiver *receiver = &background->receiver;
+    if (!must_pass_callbacks(background)) return false;
+    receiver->passed = function;
+    receiver->context = context;
+    receiver->end_ns = 0; // more callbacks may come, so this is the last round
+    background->caller = pthread_self();
+    if (background->sleeps_until_ns != 0) wake_thread(background);
+    (void)pthread_cond_broadcast(&background->processed);
+    uint32_t depth = step_out(background);
+    while (receiver->passed || background->teller != 0)
+        (void)pthread_cond_wait(&background->processed, &background->mutex);
+    background->caller = 0;
+    step_in(background, depth);
+    return true;
+}
+
+// For the ring's thread, which gets the lock whenever a receiver's round has reached a callback.
+static void follow_receivers_round(struct background *background) {
+    struct receiver *receiver = &background->receiver;
+    while (receiver->is_in_round) {
+        if (receiver->passed && background->teller == 0) {
+            background->caller = 0;
+            receiver->passed(receiver->context);
+            receiver->passed = NULL;
+            background->caller = receiver->thread;
+            (void)pthread_cond_broadcast(&background->processed);
+        }
+        uint32_t depth = step_out(background);
+        (void)pthread_cond_wait(&background->processed, &background->mutex);
+        if (!receiver->is_in_round && is_reserved(background)) wait_for_callback(background);
+        step_in(background, depth);
+    }
+}
+
+// The thread leaves the timers to the receiver. But it keeps the one that it was woken for, or the
+// end of each call would wake it for that timer again.
+static uint64_t plan_sleep(struct background *background) {
+    const struct receiver *receiver = &background->receiver;
+    uint64_t due_ns = handle_ring_due_ns(background->ring);
+    if (receiver->thread == 0) return due_ns;
+    uint64_t now_ns = handle_now_ns();
+    if (now_ns >= receiver->end_ns) take_socket_back(background);
+    if (!receiver_is_awake_at(background, due_ns))
+        return min_u64(due_ns, receiver->end_ns ?: UINT64_MAX);
+    return min_u64(receiver->end_ns,
+                   background->woken_for_ns > now_ns ? background->woken_for_ns : UINT64_MAX);
+}
+
 // ---------------------------------------------------------------- the threads
 
 static void *background_drive(void *context) {
@@ -403,11 +586,13 @@ static void *background_drive(void *context) {
     background_lock(background);
     while (!background->stopping) {
         background->sleeps_until_ns = 0;
+        follow_receivers_round(background);
+        if (background->stopping) break;
         background->notifiers.progress++;
         handle_process_ring(background->ring);
         announce_progress(background);
         polls[0] = (struct pollfd){.fd = background->wake_fd, .events = POLLIN};
-        uint64_t due_ns = background->sleeps_until_ns = handle_ring_due_ns(background->ring);
+        uint64_t due_ns = background->sleeps_until_ns = plan_sleep(background);
         nfds_t count = 1 + handle_ring_polls(background->ring, polls + 1, due_ns);
         background_unlock(background);
         eventfd_t wakes;
@@ -499,10 +684,16 @@ static void before_fork(void) {
     if (own) atomic_store(&own->in_fork, false);
 }
 
+static void close_eventfds(struct background *background) {
+    if (background->wake_fd >= 0) (void)close(background->wake_fd);
+    if (background->receiver_wake_fd >= 0) (void)close(background->receiver_wake_fd);
+    background->wake_fd = background->receiver_wake_fd = -1;
+}
+
 // The child has only the thread that has called fork().
 static void forget_other_threads(struct background *background) {
-    if (background->wake_fd >= 0) (void)close(background->wake_fd);
-    background->wake_fd = -1;
+    close_eventfds(background);
+    background->receiver = (struct receiver){};
     background->running &= background->thread == pthread_self();
     background->sleeps_until_ns = 0;
     background->waiters = 0;
@@ -552,7 +743,7 @@ struct background *background_open(conclave_t *ring) {
     struct background *background = setup_error ? NULL : calloc(1, sizeof *background);
     if (!background) return NULL;
     background->ring = ring;
-    background->wake_fd = -1;
+    background->wake_fd = background->receiver_wake_fd = -1;
     init_lock(background);
     (void)pthread_mutex_lock(&all_mutex);
     background->next = all;
@@ -610,7 +801,7 @@ bool background_stop(struct background *background) {
     *link = background->next;
     (void)pthread_mutex_unlock(&all_mutex);
     assign(background->ring, NULL);
-    if (background->wake_fd >= 0) (void)close(background->wake_fd);
+    close_eventfds(background);
     (void)pthread_cond_destroy(&background->processed);
     (void)pthread_cond_destroy(&background->notifiers.woken);
     (void)pthread_cond_destroy(&background->standby.woken);

@@ -16,6 +16,12 @@
 //     can't change the handles or return meanwhile.
 //   - The standby thread (standby.h) renews leases.
 //
+// Waking a thread costs as much as a request on a fast network. So one blocking call at a time is
+// the ring's *receiver*: it sleeps on its handle's socket and runs the rounds, while the ring's
+// thread sleeps on. If a round reaches a callback of the program, the receiver passes it to the
+// ring's thread, and waits for its end. A signal handler can hold the receiver up, so the ring's
+// thread takes the socket back if it wakes up after HANDLE_ROUND_NS.
+//
 // A ring without `background` gets such a lock too, with its first lease, but no thread to drive it.
 #ifndef CONCLAVE_CLIENT_BACKGROUND_H
 #define CONCLAVE_CLIENT_BACKGROUND_H
@@ -51,13 +57,27 @@ bool background_revive(struct background *background);
 // With the lock: waits until the thread has processed once more, at most wait_ns.
 void background_wait(struct background *background, uint64_t wait_ns);
 // The same, but waits for background_wake(), which takes effect when the present round or
-// callback has ended.
-void background_await(struct background *background, uint64_t wait_ns);
+// callback has ended. False: a signal came.
+bool background_await(struct background *background, uint64_t wait_ns);
 void background_wake(struct background *background, pthread_t thread); // if it waits
 // With the lock: call these around code of the program that is no callback, so that other threads
 // can use the handles meanwhile. Pass the result of the first as `depth`.
 uint32_t background_leave(struct background *background);
 void background_return(struct background *background, uint32_t depth);
+
+// With the lock, before a blocking call on this handle sends its request: makes this thread the
+// receiver, unless there is one or it would not pay. Only an agent `runs_callbacks`, because none
+// of its callbacks is code of the program.
+void background_begin_receiving(conclave_t *handle, bool runs_callbacks);
+void background_end_receiving(struct background *background); // if this thread is the receiver
+bool background_is_receiver(const struct background *background);
+// For the receiver: waits for a packet, a timer or background_wake(), at most wait_ns, and runs a
+// round. With wait_ns 0, it only yields the CPU. Afterwards the thread may no longer be the
+// receiver. False: a signal came.
+bool background_receive(struct background *background, uint64_t wait_ns);
+// With the lock. If this thread is a receiver that must not run callbacks, has the ring's thread
+// call the function with the lock, and returns true after its end.
+bool background_pass(struct background *background, void (*function)(void *), void *context);
 
 // With the lock: call these around a callback. Pass the result of the first as `depth`.
 uint32_t background_begin_callback(struct background *background, bool is_loss);

@@ -81,7 +81,7 @@ static uint64_t blocking_timeout_ns(const conclave_t *handle) {
 static bool wait_interrupted(conclave_t *handle, const struct blocking_waiter *waiter) {
     handle_give_up(handle, false);
     for (uint64_t wait_ns; !waiter->done && (wait_ns = blocking_timeout_ns(handle)) != 0;)
-        handle_await(handle, wait_ns);
+        (void)handle_await(handle, wait_ns);
     if (waiter->done) return true;
     handle_drop_blocking(handle, pthread_self());
     handle_give_up(handle, true);
@@ -92,11 +92,11 @@ enum conclave_status waiter_wait(conclave_t *handle, struct blocking_waiter *wai
                                  enum conclave_status status) {
     handle->starts_blocking = false;
     waiter->reason = reason;
+    if (status == CONCLAVE_OK) handle_begin_polling(handle);
+    while (status == CONCLAVE_OK && !waiter->done && !atomic_load(&handle->interrupted))
+        (void)handle_await(handle, HANDLE_ROUND_NS);
+    handle_end_waiting(handle);
     if (status != CONCLAVE_OK) return status;
-    handle_begin_polling(handle);
-    while (!waiter->done && !atomic_load(&handle->interrupted))
-        handle_await(handle, HANDLE_ROUND_NS);
-    handle->polls_until_ns = 0;
     if (!waiter->done && !wait_interrupted(handle, waiter)) return CONCLAVE_CANCELLED;
     return waiter->result.status;
 }

@@ -18,12 +18,18 @@
 #define NEAR_NS (150 * US_NS)
 #define POLL_NS (2 * NEAR_NS)
 
+void handle_close_epoll(conclave_t *handle) {
+    if (handle->has_epoll) (void)close(handle->epoll_fd);
+    handle->has_epoll = false;
+}
+
 OUT_OF_LINE static void take_over(conclave_t *handle) {
     POSTPONE_CANCEL();
     if (!owner_is_here(&handle->owner)) {
         engine_forked(handle->engine, handle_now_ns(), handle_draw_random(NULL));
         names_end(&handle->endpoints.lookup); // its threads are in the parent
         alarm_close(&handle->alarm);
+        handle_close_epoll(handle);
         owner_take(&handle->owner);
     }
     // After a failure, the next call tries again.
@@ -231,8 +237,8 @@ nfds_t handle_ring_polls(conclave_t *handle, struct pollfd polls[HANDLE_POLLS_MA
     bool has_had_lease = false;
     const conclave_t *each = handle;
     do {
-        polls[count++] =
-            (struct pollfd){.fd = each->closed ? -1 : each->transport->fd, .events = POLLIN};
+        int fd = each->has_epoll ? each->epoll_fd : each->transport->fd;
+        polls[count++] = (struct pollfd){.fd = each->closed ? -1 : fd, .events = POLLIN};
         has_had_lease |= each->has_had_lease;
         each = each->next;
     } while (each != handle);
@@ -254,6 +260,7 @@ static void drive_on_cancelled(void *context) {
     if (absence->lock) handle_step_in(*absence);
     handle_drop_blocking(handle, pthread_self());
     handle_give_up(handle, true);
+    handle_end_waiting(handle);
     if (handle->background || standby_is_locked(handle->standby))
         background_unlock_all(handle->standby->lock);
     else
@@ -278,9 +285,28 @@ static bool sleep_or_cancel(conclave_t *handle, uint64_t until_ns) {
     return uninterrupted;
 }
 
+static bool runs_rounds(const conclave_t *handle) {
+    return !handle->background || background_is_receiver(handle->background);
+}
+
 void handle_begin_polling(conclave_t *handle) {
-    bool is_near = !handle->background && engine_round_trip_ns(handle->engine) <= NEAR_NS;
+    if (!runs_rounds(handle)) return;
+    bool is_near = engine_round_trip_ns(handle->engine) <= NEAR_NS;
     handle->polls_until_ns = is_near ? handle_now_ns() + POLL_NS : 0;
+}
+
+void handle_end_waiting(conclave_t *handle) {
+    if (!runs_rounds(handle)) return;
+    handle->polls_until_ns = 0;
+    if (handle->background) background_end_receiving(handle->background);
+}
+
+static bool polls_at(const conclave_t *handle, uint64_t now_ns) {
+    return now_ns < handle->polls_until_ns && !yielding_is_paused(&handle->yielding, now_ns);
+}
+
+static void note_poll(conclave_t *handle, uint64_t began_ns) {
+    (void)yielding_note(&handle->yielding, began_ns, max_u64(handle->processed_ns, began_ns));
 }
 
 // A round that yields instead of sleeping, because a node may need this CPU for the answer.
@@ -288,21 +314,13 @@ static void poll_ring(conclave_t *handle, uint64_t now_ns) {
     (void)sleep_or_cancel(handle, 0);
     (void)sched_yield();
     handle_process_ring(handle);
-    (void)yielding_note(&handle->yielding, now_ns, max_u64(handle->processed_ns, now_ns));
+    note_poll(handle, now_ns);
 }
 
-// A thread is cancelled only while its result is not known yet. Otherwise it might leave a lock behind.
-static bool run_round(conclave_t *handle, uint64_t wait_ns,
-                      void (*wait)(struct background *, uint64_t)) {
-    if (handle->background && background_revive(handle->background)) {
-        if (!engine_has_results(handle->engine)) (void)sleep_or_cancel(handle, 0);
-        wait(handle->background, wait_ns);
-        return true;
-    }
+static bool run_round(conclave_t *handle, uint64_t wait_ns) {
     bool uninterrupted = true;
     uint64_t until_ns = handle_ring_due_ns(handle), now_ns = until_ns != 0 ? handle_now_ns() : 0;
-    if (until_ns > now_ns && now_ns < handle->polls_until_ns &&
-        !yielding_is_paused(&handle->yielding, now_ns)) {
+    if (until_ns > now_ns && polls_at(handle, now_ns)) {
         poll_ring(handle, now_ns);
         return true;
     }
@@ -313,12 +331,28 @@ static bool run_round(conclave_t *handle, uint64_t wait_ns,
     return uninterrupted;
 }
 
-bool handle_round(conclave_t *handle, uint64_t wait_ns) {
-    return run_round(handle, wait_ns, background_wait);
+// False: the ring has no thread. A thread is cancelled only while its result is not known yet.
+// Otherwise it might leave a lock behind.
+static bool prepare_background_wait(conclave_t *handle) {
+    if (!handle->background || !background_revive(handle->background)) return false;
+    if (!engine_has_results(handle->engine)) (void)sleep_or_cancel(handle, 0);
+    return true;
 }
 
-void handle_await(conclave_t *handle, uint64_t wait_ns) {
-    (void)run_round(handle, wait_ns, background_await);
+bool handle_round(conclave_t *handle, uint64_t wait_ns) {
+    if (!prepare_background_wait(handle)) return run_round(handle, wait_ns);
+    background_wait(handle->background, wait_ns);
+    return true;
+}
+
+bool handle_await(conclave_t *handle, uint64_t wait_ns) {
+    if (!prepare_background_wait(handle)) return run_round(handle, wait_ns);
+    if (!runs_rounds(handle)) return background_await(handle->background, wait_ns);
+    uint64_t now_ns = handle_now_ns();
+    if (!polls_at(handle, now_ns)) return background_receive(handle->background, wait_ns);
+    (void)background_receive(handle->background, 0);
+    note_poll(handle, now_ns);
+    return true;
 }
 
 // The kernel keeps the end of this sleep through a pause. False: a signal came.

@@ -385,6 +385,7 @@ void conclave_close(conclave_t *handle) {
     if (handle->transport) handle->transport->ops->close(handle->transport);
     names_end(&handle->endpoints.lookup);
     alarm_close(&handle->alarm);
+    handle_close_epoll(handle);
     owner_end(&handle->owner);
     free(handle->calls);
     free(handle->tasks);

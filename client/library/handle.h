@@ -122,6 +122,8 @@ struct conclave {
     struct yielding yielding;
     bool has_had_lease; // only then is a sleep worth the descriptor of an alarm
     struct alarm alarm; // for the sleeps of the whole ring
+    bool has_epoll;
+    int epoll_fd; // stands for the socket in those sleeps: see background_begin_receiving()
     struct {
         void (*function)(void *context); // NULL: nothing is planned
         void *context;
@@ -268,6 +270,13 @@ static inline void handle_end_callback(struct handle_callback *callback) {
     handle_begin_callback(&callback, is_loss)
 #define HANDLE_CALLBACK(handle) HANDLE_CALLBACK_OF(handle, false)
 
+// Calls a function with such a block, on the thread to which the program's callbacks belong.
+static inline void handle_call_back(const conclave_t *handle, void (*function)(void *),
+                                    void *context) {
+    if (!handle->background || !background_pass(handle->background, function, context))
+        function(context);
+}
+
 // Call these around a sleep, or code of the program that is no callback.
 struct handle_absence {
     conclave_t *handle;
@@ -319,11 +328,12 @@ bool handle_calls_back(const conclave_t *handle);
 // return: it drops the thread's blocking calls, and releases its guard.
 bool handle_round(conclave_t *handle, uint64_t wait_ns);
 // The same for a thread that waits only for its own blocking call or watch. With a background
-// thread, the caller sleeps until handle_wake() or for wait_ns.
-void handle_await(conclave_t *handle, uint64_t wait_ns);
-// If the cluster is near, the rounds of the next moment poll instead of sleeping. A blocking call
-// ends that by setting polls_until_ns to 0.
+// thread, a caller that is not the receiver sleeps until handle_wake() or for wait_ns.
+bool handle_await(conclave_t *handle, uint64_t wait_ns);
+// If the cluster is near, this thread's rounds of the next moment poll instead of sleeping.
 void handle_begin_polling(conclave_t *handle);
+void handle_end_waiting(conclave_t *handle); // the thread no longer polls or receives
+void handle_close_epoll(conclave_t *handle);
 static inline void handle_wake(const conclave_t *handle, pthread_t waiter) {
     if (handle->background && waiter != 0) background_wake(handle->background, waiter);
 }

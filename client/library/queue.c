@@ -8,16 +8,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/eventfd.h>
-#include <sys/syscall.h>
 #include <time.h>
 
 #include "clocks.h"
+#include "futex.h"
 #include "handle.h"
 #include "result_copy.h"
 
 #define QUEUE_CHUNK_BYTES (64u << 10)
-#define FUTEX_SLEEP       128 // FUTEX_WAIT_PRIVATE and FUTEX_WAKE_PRIVATE, which musl lacks
-#define FUTEX_ROUSE       129
 
 struct queued_result { // followed by the copies
     size_t bytes;      // with them
@@ -202,7 +200,7 @@ static void add(conclave_queue_t *queue, struct queued_result record) {
     queue->signalled = true;
     void *futex = atomic_exchange(&queue->taker_waits, 0) ? &queue->taker_waits : NULL;
     (void)pthread_mutex_unlock(&queue->mutex);
-    if (futex) (void)syscall(SYS_futex, futex, FUTEX_ROUSE, 1);
+    if (futex) futex_wake(futex);
 }
 
 static void add_from_callback(struct conclave_completion completion) {
@@ -296,19 +294,13 @@ static const struct conclave_completion *take_now(conclave_queue_t *queue, bool 
     return record ? &record->completion : NULL;
 }
 
-// False: a signal has come.
-static bool await_completion(conclave_queue_t *queue, uint64_t wait_ns) {
-    const struct timespec wait = clock_timespec(wait_ns);
-    return syscall(SYS_futex, &queue->taker_waits, FUTEX_SLEEP, 1, &wait) == 0 || errno != EINTR;
-}
-
 const struct conclave_completion *conclave_queue_take(conclave_queue_t *queue, uint64_t wait_ms) {
     const struct conclave_completion *completion = take_now(queue, wait_ms > 0);
     if (completion || wait_ms == 0) return completion;
     uint64_t now_ns = handle_now_ns();
     uint64_t end_ns =
         wait_ms < (UINT64_MAX - now_ns) / MS_NS ? now_ns + wait_ms * MS_NS : UINT64_MAX;
-    while (now_ns < end_ns && await_completion(queue, end_ns - now_ns) &&
+    while (now_ns < end_ns && futex_sleep(&queue->taker_waits, end_ns - now_ns) &&
            (completion = take_now(queue, true)) == NULL)
         now_ns = handle_now_ns();
     return completion;

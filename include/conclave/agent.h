@@ -172,8 +172,9 @@ struct conclave_agent_call { // start with zeros
     uint32_t flags;     // enum conclave_agent_flag
     void *context;
     // Not NULL: gets the DONE of this call, instead of the queue. A binding wakes a blocked thread
-    // with it. It runs on the library's thread, so it must be short, must run no code of the
-    // program, and must not call the agent. It may run before the call that starts it returns.
+    // with it. It runs on the library's thread, or on any thread in conclave_agent_run(). So it
+    // must be short, must run no code of the program, and must not call the agent. It may run
+    // before the call that starts it returns.
     conclave_agent_fn done;
     struct conclave_bytes name;
     struct conclave_bytes value;
@@ -216,6 +217,19 @@ struct conclave_receipt {
 CONCLAVE_MUST_CHECK enum conclave_status
 conclave_agent_start(conclave_agent_t *agent, const struct conclave_agent_call *call,
                      struct conclave_receipt *receipt) CONCLAVE_SIZED(conclave_agent_start);
+// Starts a call like conclave_agent_start(), with the same status, and then waits for its DONE. One
+// thread at a time receives the cluster's answers itself, which saves two thread switches.
+//   - If the call ends during the wait, *result is its result, and the queue gets no DONE. Free the
+//     result with conclave_free(). A loss of the new grant may be in the queue already.
+//   - Otherwise *result is NULL, and the call goes on as after conclave_agent_start(). The wait
+//     ends after wait_ms, with the item or the agent, and if a signal interrupts its sleep.
+//   - If the call has `done`, that gets the result, and `result` may be NULL. The thread then waits
+//     only while it receives, which is at most 0.1 s. So wait for `done` afterwards.
+// A polled agent and a watch never wait. The function is no cancellation point.
+CONCLAVE_MUST_CHECK enum conclave_status
+conclave_agent_run(conclave_agent_t *agent, const struct conclave_agent_call *call,
+                   uint32_t wait_ms, struct conclave_receipt *receipt,
+                   const struct conclave_result **result) CONCLAVE_SIZED(conclave_agent_run);
 // Try this before you start an acquire with keep_ms. CONCLAVE_OK: the lock was kept, and the item
 // is a grant already, without a DONE. After any other status, nothing has happened.
 enum conclave_status conclave_agent_reuse(conclave_agent_t *agent,

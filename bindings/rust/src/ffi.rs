@@ -358,6 +358,8 @@ unsafe extern "C" {
     pub fn conclave_agent_free(agent: *mut conclave_agent);
     #[link_name = "conclave_agent_start_v1"]
     pub fn conclave_agent_start(agent: *mut conclave_agent, call: *const conclave_agent_call, receipt: *mut conclave_receipt) -> u32;
+    #[link_name = "conclave_agent_run_v1"]
+    pub fn conclave_agent_run(agent: *mut conclave_agent, call: *const conclave_agent_call, wait_ms: u32, receipt: *mut conclave_receipt, result: *mut *const conclave_result) -> u32;
     #[link_name = "conclave_agent_reuse_v1"]
     pub fn conclave_agent_reuse(agent: *mut conclave_agent, call: *const conclave_agent_call, receipt: *mut conclave_receipt) -> u32;
     pub fn conclave_agent_end(agent: *mut conclave_agent, item: u64) -> u32;

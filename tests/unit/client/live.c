@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -61,6 +62,23 @@ int live_stop(void **state) {
     int status = 0;
     if (kill(cluster, SIGTERM) != 0 || waitpid(cluster, &status, 0) != cluster) return -1;
     return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : -1;
+}
+
+static long sleeps_of(int who) {
+    struct rusage usage;
+    assert_int_equal(getrusage(who, &usage), 0);
+    return usage.ru_nvcsw;
+}
+
+bool live_pairs_wake_no_thread(void (*make_pair)(void *context), void *context) {
+    const int pairs = 5;
+    for (int run = 0; run < 1000; run++) {
+        long all = sleeps_of(RUSAGE_SELF), own = sleeps_of(RUSAGE_THREAD);
+        for (int i = 0; i < pairs; i++) make_pair(context);
+        own = sleeps_of(RUSAGE_THREAD) - own;
+        if (sleeps_of(RUSAGE_SELF) - all == own && own <= 2L * pairs) return true;
+    }
+    return false;
 }
 
 const char *live_endpoints(void) {

@@ -36,6 +36,11 @@ enum conclave_status live_get_start(conclave_t *handle, const char *name, concla
 // A callback that stores the status in its context, an enum conclave_status.
 void live_note_status(void *context, const struct conclave_result *result);
 
+// True if there is a run of five pairs of blocking calls in which no other thread of the process
+// wakes up, and this one sleeps at most once for each call. A timer or a slow node can spoil any
+// run, so it tries many. If each answer wakes a second thread, all of them fail.
+bool live_pairs_wake_no_thread(void (*make_pair)(void *context), void *context);
+
 struct live_outcome {
     _Atomic enum conclave_status status; // start with CONCLAVE_QUEUED. It is written last
     uint64_t token;

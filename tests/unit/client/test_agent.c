@@ -1,6 +1,7 @@
 // Agents, with three real nodes in two groups. tests/bindings tries each operation through them.
 #include <pthread.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -605,6 +606,124 @@ static void a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback(void **
     assert_int_equal(told, OPERATIONS);
 }
 
+// ---------------------------------------------------------------- waiting in the agent
+
+// CONCLAVE_QUEUED: the wait has ended before the call.
+static enum conclave_status wait_for(const struct conclave_agent_call *call, uint32_t wait_ms,
+                                     struct conclave_receipt *given) {
+    const struct conclave_result *result;
+    enum conclave_status status = conclave_agent_run(agent, call, wait_ms, given, &result);
+    if (status == CONCLAVE_OK) status = result ? result->status : CONCLAVE_QUEUED;
+    conclave_free(result);
+    return status;
+}
+
+static void run_pair(void *unused) {
+    ok(wait_for(LOCK("{a}pair"), WAIT_MS, &receipt));
+    ok(wait_for(CALL(RELEASE, .item = receipt.item), WAIT_MS, &receipt));
+}
+
+static void a_lone_caller_wakes_no_thread(void **state) {
+    const struct conclave_result *result;
+    assert_true(live_pairs_wake_no_thread(run_pair, NULL));
+    ok(wait_for(CALL(PUT, .name = TEXT("{a}own"), .value = TEXT("value")), WAIT_MS, &receipt));
+    ok(conclave_agent_run(agent, CALL(GET, .name = TEXT("{a}own")), WAIT_MS, &receipt, &result));
+    is(CONCLAVE_BAD_REQUEST, wait_for(CALL(GET), WAIT_MS, &receipt));
+    assert_string_equal(result->entries[0].value, "value");
+    conclave_free(result);
+    assert_null(conclave_agent_take(agent, 0));
+}
+
+static void store_status(void *status, const struct conclave_completion *completion) {
+    *(_Atomic enum conclave_status *)status = completion->status;
+}
+
+static void a_call_outlasts_its_wait(void **state) {
+    _Atomic enum conclave_status status = CONCLAVE_QUEUED;
+    uint64_t held = hold(LOCK("{a}slow"));
+    is(CONCLAVE_QUEUED, wait_for(LOCK("{a}slow", .wait_ms = WAIT_MS), 1, &receipt));
+    uint64_t second = receipt.item;
+    is(CONCLAVE_QUEUED,
+       wait_for(LOCK("{a}slow", .wait_ms = WAIT_MS, .done = store_status, .context = &status),
+                UINT32_MAX, &receipt));
+    ok(conclave_agent_end(agent, held));
+    ok(next(CONCLAVE_COMPLETION_DONE, second));
+    ok(conclave_agent_end(agent, second));
+    soon(other, status == CONCLAVE_OK);
+}
+
+#define RUNNERS 4
+
+struct runner {
+    pthread_t thread;
+    struct conclave_bytes name;
+    struct conclave_receipt receipt;
+    _Atomic enum conclave_status status;
+    atomic_bool has_returned;
+};
+
+static void *run_until_woken(void *context) {
+    struct runner *runner = context;
+    runner->status = wait_for(CALL(ACQUIRE, .name = runner->name, .wait_ms = CONCLAVE_WAIT_FOREVER),
+                              UINT32_MAX, &runner->receipt);
+    runner->has_returned = true;
+    return NULL;
+}
+
+static void start_runner(struct runner *runner, const char *name) {
+    *runner = (struct runner){.name = {name, strlen(name)}};
+    ok(live_lock(other, name, live_lease(other, LONG_TTL_MS), 0, NULL));
+    assert_int_equal(pthread_create(&runner->thread, NULL, run_until_woken, runner), 0);
+    soon(other, lease_of(name, true) != 0);
+}
+
+static void ignore_signal(int number) {}
+
+// The first runner receives, unless the machine is slow, and the others sleep.
+static void a_signal_an_end_and_the_close_each_end_a_wait(void **state) {
+    static const char *const names[RUNNERS] = {"{a}w0", "{a}w1", "{a}w2", "{a}w3"};
+    struct runner runners[RUNNERS];
+    (void)signal(SIGUSR1, ignore_signal); // with SA_RESTART
+    for (int i = 0; i < RUNNERS; i++) start_runner(&runners[i], names[i]);
+    for (int i = 1; i >= 0; i--)
+        soon(other, (pthread_kill(runners[i].thread, SIGUSR1), runners[i].has_returned));
+    (void)counter("abandoned"); // it takes the lock, under which the receipts were written
+    is(CONCLAVE_CANCELLED, conclave_agent_end(agent, runners[2].receipt.item));
+    soon(other, runners[2].has_returned);
+    conclave_agent_close(agent);
+    for (int i = 0; i < RUNNERS; i++) {
+        assert_int_equal(pthread_join(runners[i].thread, NULL), 0);
+        is(CONCLAVE_QUEUED, runners[i].status);
+    }
+    for (int i = 0; i < RUNNERS - 1; i++) {
+        last = conclave_agent_take(agent, 0);
+        assert_true(last->kind == CONCLAVE_COMPLETION_DONE && last->status == CONCLAVE_CLOSED);
+    }
+    is(CONCLAVE_CLOSED, next(CONCLAVE_COMPLETION_POST, 0));
+    is(CONCLAVE_CLOSED, wait_for(LOCK("{a}late"), WAIT_MS, &receipt));
+}
+
+static void *add_often(void *failures) {
+    struct conclave_receipt own;
+    for (int i = 0; i < 200; i++)
+        *(atomic_int *)failures +=
+            wait_for(CALL(ADD, .name = TEXT("{a}callers"), .addend = 1), WAIT_MS, &own) != 0;
+    return NULL;
+}
+
+static void each_of_many_callers_gets_its_result(void **state) {
+    pthread_t threads[2 * OPERATIONS];
+    atomic_int failures = 0;
+    int64_t sum;
+    for (uint32_t i = 0; i < 2 * OPERATIONS; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, add_often, &failures), 0);
+    for (uint32_t i = 0; i < 2 * OPERATIONS; i++) (void)pthread_join(threads[i], NULL);
+    assert_int_equal(failures, 0);
+    ok(conclave_count(other, "{a}callers", &sum));
+    assert_int_equal(sum, 2 * OPERATIONS * 200);
+    assert_null(conclave_agent_take(agent, 0));
+}
+
 SUITE(client_agent) {
     const struct CMUnitTest tests[] = {
         TEST(an_end_in_any_state_leaves_no_lock),
@@ -637,6 +756,10 @@ SUITE(client_agent) {
         TEST(a_waiter_without_a_place_ends_with_its_lease),
         TEST(only_a_lasting_lack_of_room_ends_a_wait),
         TEST(a_polled_agent_refuses_at_its_limit_and_closes_in_a_callback),
+        TEST(a_lone_caller_wakes_no_thread),
+        TEST(a_call_outlasts_its_wait),
+        TEST(a_signal_an_end_and_the_close_each_end_a_wait),
+        TEST(each_of_many_callers_gets_its_result),
     };
     live_conclave = argv[1];
     live_groups = 2;

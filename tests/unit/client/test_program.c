@@ -17,6 +17,7 @@
 #include <openssl/opensslv.h>
 
 #include "conclave/admin.h"
+#include "conclave/agent.h"
 #include "live.h"
 #include "suite.h"
 
@@ -376,6 +377,35 @@ static void exit_in_a_signal_handler_keeps_its_status(void **state) {
     }
 }
 
+static conclave_agent_t *agent;
+
+static void free_agent(void) {
+    conclave_agent_close(agent);
+    CHECK(conclave_agent_take(agent, 0)->status == CONCLAVE_CLOSED); // a dispatcher would end
+    conclave_agent_free(agent);
+}
+
+static void signalled_agent_program(void) {
+    const struct conclave_agent_options options = {.endpoints = live_endpoints()};
+    const struct conclave_agent_call call = {.operation = CONCLAVE_AGENT_ACQUIRE,
+                                             .name = {taken, strlen(taken)},
+                                             .wait_ms = CONCLAVE_WAIT_FOREVER};
+    const struct conclave_result *result;
+    struct conclave_receipt receipt;
+    pthread_t thread;
+    CHECK(conclave_agent_open(&options, &agent, NULL) == CONCLAVE_OK && atexit(free_agent) == 0);
+    (void)signal(SIGUSR1, exit_on_signal);
+    CHECK(pthread_create(&thread, NULL, signal_the_waiter, (void *)pthread_self()) == 0);
+    CHECK(conclave_agent_run(agent, &call, UINT32_MAX, &receipt, &result) == CONCLAVE_OK);
+}
+
+static void exit_in_a_signal_handler_closes_the_agent_that_waits(void **state) {
+    SKIP_IF_SANITIZED();
+    conclave_t *holder = take("exit/agent");
+    assert_int_equal(run(signalled_agent_program, false), OWN_STATUS);
+    conclave_close(holder);
+}
+
 static char directory[] = "/tmp/conclave-test-XXXXXX";
 static bool program_uses_openssl;
 
@@ -575,6 +605,7 @@ SUITE(client_program) {
         cmocka_unit_test(exit_in_on_lost_keeps_its_status),
         cmocka_unit_test(exit_in_a_callback_waits_for_no_other_callback),
         cmocka_unit_test(exit_in_a_signal_handler_keeps_its_status),
+        cmocka_unit_test(exit_in_a_signal_handler_closes_the_agent_that_waits),
         cmocka_unit_test(openssl_is_not_used_after_its_cleanup),
         cmocka_unit_test(a_signal_handler_ends_a_wait),
         cmocka_unit_test(an_interrupt_ends_recipes_while_the_cluster_is_silent),
