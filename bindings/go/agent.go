@@ -20,6 +20,7 @@ struct conclave_agent {
 struct submitted {
     enum conclave_status status;
     struct conclave_receipt receipt;
+    const struct conclave_result *answer;
 };
 
 static struct conclave_bytes bytes_of(_GoString_ text) {
@@ -29,18 +30,19 @@ static struct conclave_bytes bytes_of(_GoString_ text) {
 // Go memory that is passed to C must not point to Go memory, and a pointer of Go must not hold a
 // plain number. So the texts and the context join the call only here. `numbers` is the rest of the
 // call. As a pointer to bytes, it spares cgo a search for pointers in each call.
-static struct submitted submit(conclave_agent_t *agent, bool reuses, const char *numbers,
-                               uintptr_t context, _GoString_ name, _GoString_ value,
-                               _GoString_ after, _GoString_ note) {
+static struct submitted submit(conclave_agent_t *agent, bool reuses, uint32_t wait_ms,
+                               const char *numbers, uintptr_t context, _GoString_ name,
+                               _GoString_ value, _GoString_ after, _GoString_ note) {
     struct conclave_agent_call call = *(const struct conclave_agent_call *)numbers;
-    struct submitted result;
+    struct submitted result = {0};
     call.context = (void *)context;
     call.name = bytes_of(name);
     call.value = bytes_of(value);
     call.after = bytes_of(after);
     call.note = bytes_of(note);
-    result.status = reuses ? conclave_agent_reuse(agent, &call, &result.receipt)
-                           : conclave_agent_start(agent, &call, &result.receipt);
+    result.status =
+        reuses ? conclave_agent_reuse(agent, &call, &result.receipt)
+               : conclave_agent_run(agent, &call, wait_ms, &result.receipt, &result.answer);
     return result;
 }
 */
@@ -109,30 +111,37 @@ func (a *agent) alive() {
 }
 
 func (a *agent) submit(
-	reuses C.bool, id uint64, r *request, call *C.struct_conclave_agent_call,
+	reuses C.bool, waitMs uint32, id uint64, r *request, call *C.struct_conclave_agent_call,
 ) C.struct_submitted {
 	numbers := (*C.char)(unsafe.Pointer(call))
-	result := C.submit(a.c, reuses, numbers, C.uintptr_t(id), r.name, r.value, r.after, r.note)
+	result := C.submit(
+		a.c, reuses, C.uint32_t(waitMs), numbers, C.uintptr_t(id), r.name, r.value, r.after, r.note)
 	runtime.KeepAlive(a)
 	return result
 }
 
-// start returns the item of the call, whose completions will have this id.
-func (a *agent) start(id uint64, r *request) (item uint64, err error) {
+// start returns the item of the call, whose completions will have this id. If the answer comes
+// within waitMs, start returns it too, and it does not become a completion.
+func (a *agent) start(id uint64, r *request, waitMs uint32) (uint64, *answer, error) {
 	var call C.struct_conclave_agent_call
 	r.copyNumbersToC(&call)
 	if len(r.steps) > 0 || len(r.moreNames) > 0 {
 		lists := r.copyListsToC(&call)
 		if lists == nil {
-			return 0, newError(C.CONCLAVE_SYSTEM, r.name)
+			return 0, nil, newError(C.CONCLAVE_SYSTEM, r.name)
 		}
 		defer C.free(lists)
 	}
-	result := a.submit(false, id, r, &call)
+	result := a.submit(false, waitMs, id, r, &call)
 	if result.status != C.CONCLAVE_OK {
-		return 0, explainedError(result.status, r.name, result.receipt.reason)
+		return 0, nil, explainedError(result.status, r.name, result.receipt.reason)
 	}
-	return uint64(result.receipt.item), nil
+	var early *answer
+	if result.answer != nil {
+		early = copyAnswer(result.answer)
+		C.conclave_free(unsafe.Pointer(result.answer))
+	}
+	return uint64(result.receipt.item), early, nil
 }
 
 // reuse returns the item 0 unless the lock was kept.
@@ -142,7 +151,7 @@ func (a *agent) reuse(id uint64, r *request) (item, token uint64) {
 	}
 	var call C.struct_conclave_agent_call
 	r.copyNumbersToC(&call)
-	receipt := a.submit(true, id, r, &call).receipt
+	receipt := a.submit(true, 0, id, r, &call).receipt
 	return uint64(receipt.item), uint64(receipt.token)
 }
 

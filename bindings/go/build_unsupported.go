@@ -27,7 +27,7 @@ type agent struct{ agentMethods }
 type agentMethods interface {
 	close()
 	alive()
-	start(id uint64, r *request) (item uint64, err error)
+	start(id uint64, r *request, waitMs uint32) (uint64, *answer, error)
 	reuse(id uint64, r *request) (item, token uint64)
 	end(item uint64) status
 	check(item uint64) status

@@ -46,7 +46,11 @@ func (c *Client) call(ctx context.Context, r *request) (*answer, error) {
 	}
 	id, answers := c.d.newID(), make(mailbox, 1)
 	c.d.register(id, answers)
-	item, err := c.d.start(id, r)
+	item, early, err := c.d.begin(ctx, id, r)
+	if early != nil {
+		c.d.unregister(id)
+		return early, early.errorFor(r.name)
+	}
 	if err == nil {
 		select {
 		case a := <-answers:

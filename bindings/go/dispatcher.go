@@ -1,9 +1,11 @@
 package conclave
 
 import (
+	"context"
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // A receiver gets the completions of one call. It runs on the dispatcher's goroutine, so it must
@@ -13,13 +15,16 @@ type receiver interface {
 }
 
 // A dispatcher takes the completions of an agent, and hands them to their receivers. It is the only
-// goroutine that waits for them inside C. It does not point to its Client, so that one can be
+// goroutine that waits for long inside C. It does not point to its Client, so that one can be
 // collected.
 type dispatcher struct {
 	*agent
 	lastID atomic.Uint64
 	holds  atomic.Int64  // locks, leaderships and leases that the program has not released
 	ended  chan struct{} // closed after the last completion
+
+	waits   atomic.Bool // a goroutine waits for its answer inside C
+	yielded time.Time   // belongs to that goroutine
 
 	mutex     sync.Mutex
 	receivers map[uint64]receiver
@@ -47,6 +52,29 @@ func (d *dispatcher) find(id uint64) receiver {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	return d.receivers[id]
+}
+
+// The end of a context takes effect only after this wait. A slower call hardly gains from it.
+const receiveMs = 10
+
+const yieldEvery = 5 * time.Millisecond
+
+// begin starts a call for whose answer the goroutine then waits. One goroutine at a time receives
+// its answer inside C, which saves three thread switches. More would each occupy a thread.
+func (d *dispatcher) begin(ctx context.Context, id uint64, r *request) (uint64, *answer, error) {
+	deadline, hasDeadline := ctx.Deadline()
+	endsSoon := hasDeadline && time.Until(deadline) < receiveMs*time.Millisecond
+	if endsSoon || !d.waits.CompareAndSwap(false, true) {
+		return d.start(id, r, 0)
+	}
+	defer d.waits.Store(false)
+	// The runtime counts the waits in C as one long run. After 10 ms it would take the processor
+	// away in each of them, which makes a lock a tenth slower.
+	if now := time.Now(); now.Sub(d.yielded) > yieldEvery {
+		d.yielded = now
+		runtime.Gosched()
+	}
+	return d.start(id, r, receiveMs)
 }
 
 // run returns when the agent has been closed.

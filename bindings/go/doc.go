@@ -15,10 +15,11 @@
 //
 // # Contexts
 //
-// The context of a call ends its wait. The call then returns [ErrCanceled], which also matches
-// [context.Canceled] or [context.DeadlineExceeded]. A canceled call holds no lock, even if the
-// cluster has granted it at that moment. A canceled write is not sent again. It may still happen,
-// but not after a later write of the client has been acknowledged.
+// The context of a call ends its wait, though a cancellation may have to wait for the first 10 ms
+// of the call. The call then returns [ErrCanceled], which also matches [context.Canceled] or
+// [context.DeadlineExceeded]. A canceled call holds no lock, even if the cluster has granted it at
+// that moment. A canceled write is not sent again. It may still happen, but not after a later write
+// of the client has been acknowledged.
 //
 // # Errors
 //

@@ -101,20 +101,23 @@ func (h *Hold) await(ctx context.Context, r *request) (err error) {
 	if h.notices == nil {
 		h.listen()
 	}
-	if h.item, err = h.client.d.start(h.id, r); err != nil {
+	var a *answer
+	if h.item, a, err = h.client.d.begin(ctx, h.id, r); err != nil {
 		return err
 	}
-	select {
-	case a := <-h.notices.answers:
-		h.number = a.token
-		if r.operation == _CONCLAVE_AGENT_OPEN_LEASE {
-			h.number = a.lease
+	if a == nil {
+		select {
+		case a = <-h.notices.answers:
+		case <-ctx.Done():
+			h.client.d.end(h.item) // it also releases a grant that has just arrived
+			return canceled(ctx, h.name)
 		}
-		return a.errorFor(h.name)
-	case <-ctx.Done():
-		h.client.d.end(h.item) // it also releases a grant that has just arrived
-		return canceled(ctx, h.name)
 	}
+	h.number = a.token
+	if r.operation == _CONCLAVE_AGENT_OPEN_LEASE {
+		h.number = a.lease
+	}
+	return a.errorFor(h.name)
 }
 
 // Name returns the name that you have asked for. Of several locks, that is the first.

@@ -41,6 +41,9 @@ type lateContext struct {
 	end func()
 }
 
+// With a near deadline, a call does not wait inside C, where it would just get the grant.
+func (c lateContext) Deadline() (time.Time, bool) { return time.Now(), true }
+
 func (c lateContext) Done() <-chan struct{} {
 	c.end()
 	return c.Context.Done()

@@ -97,7 +97,7 @@ func follow[T any](
 	}
 	id, f := c.d.newID(), &feed{d: c.d, name: r.name, filled: make(chan struct{}, 1)}
 	c.d.register(id, f)
-	item, err := c.d.start(id, r)
+	item, _, err := c.d.start(id, r, 0)
 	if err != nil {
 		c.d.unregister(id)
 		return err

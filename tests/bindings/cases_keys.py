@@ -1,4 +1,8 @@
 """Keys, fenced writes, transactions and decisions."""
+import contextlib
+import re
+from pathlib import Path
+
 from assertions import equal, expect, refused
 from case import HOUR_MS, case, lock
 from driver import TIMEOUT_S
@@ -13,6 +17,28 @@ def put(key, value, **fields):
 
 def names_in(listing):
     return [entry.key.decode() for entry in listing.entries]
+
+
+@case(not_for=("python",))
+def a_lone_caller_receives_its_own_answer(scene):
+    client = scene.client(scene.own_driver())
+    threads = Path(f"/proc/{client.driver.process.pid}/task")
+
+    def sleeps_of_the_librarys_thread():
+        for thread in threads.iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # each command has a thread
+                if (status := (thread / "status").read_text()).startswith("Name:\tconclave\n"):
+                    return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.MULTILINE)[1])
+        raise AssertionError("the driver has no thread of the library")
+
+    def sleeps_through_three_calls():
+        """A timer or a slow node can spoil any try. If each answer wakes the thread, all tries fail."""
+        before = sleeps_of_the_librarys_thread()
+        for _ in range(3):
+            client.get(key=scene.name("key"))
+        return sleeps_of_the_librarys_thread() == before
+
+    eventually(sleeps_through_three_calls, seconds=TIMEOUT_S)
 
 
 @case()

@@ -55,9 +55,11 @@ impl Agent {
     #[inline]
     pub fn start(&self, call: &Call<'_>, steps: &mut Steps, tag: usize) -> Result<Item> {
         // SAFETY: Without `done`, nothing uses the context as a pointer.
-        unsafe { self.start_with(call, steps, tag as *mut c_void, None) }
+        unsafe { self.start_with(call, steps, tag as *mut c_void, None, false) }
     }
 
+    /// If it `blocks`, the thread may receive the answer and call `done` before this returns.
+    ///
     /// # Safety
     ///
     /// Unless this fails, it must be safe to call `done` once with the context, on any thread.
@@ -68,13 +70,21 @@ impl Agent {
         steps: &mut Steps,
         context: *mut c_void,
         done: Option<Callback>,
+        blocks: bool,
     ) -> Result<Item> {
         call.check()?;
         let mut receipt = NO_RECEIPT;
         let status = call.with_raw(steps, |raw| {
             (raw.context, raw.done) = (context, done);
-            // SAFETY: C copies what the call points to, and the caller vouches for `done`.
-            unsafe { ffi::conclave_agent_start(self.0, raw, &mut receipt) }
+            if blocks {
+                // SAFETY: As below. A null pointer for the result is allowed.
+                unsafe {
+                    ffi::conclave_agent_run(self.0, raw, u32::MAX, &mut receipt, ptr::null_mut())
+                }
+            } else {
+                // SAFETY: C copies what the call points to, and the caller vouches for `done`.
+                unsafe { ffi::conclave_agent_start(self.0, raw, &mut receipt) }
+            }
         });
         if status == ffi::CONCLAVE_OK {
             return Ok(Item(receipt.item));

@@ -77,7 +77,7 @@ impl Client {
         &self.dispatcher().agent
     }
 
-    /// Blocks until the library's thread hands the result over.
+    /// Blocks until this thread has received the result, or another thread hands it over.
     pub(crate) fn run<T>(&self, call: &Call<'_>, finish: impl Finish<T>) -> Result<T> {
         let (item, slot) = self.start(call, None)?;
         finish(self, item, slot.wait(|slot| slot.reply.take()))
@@ -97,6 +97,8 @@ impl Client {
         call: &Call<'_>,
         wake_queue: Option<WakeQueue>,
     ) -> Result<(Item, Arc<Signal<Slot>>)> {
+        // The mutex of the routes must not be held during a wait.
+        let blocks = wake_queue.is_none() && !call.tells_wanted();
         let slot = Arc::new(Signal::new(Slot {
             reply: None,
             wake_queue,
@@ -105,7 +107,7 @@ impl Client {
         let context = Arc::into_raw(Arc::clone(&slot));
         let (agent, steps, raw) = (self.agent(), &mut Steps::new(), context.cast_mut().cast());
         // SAFETY: The context is what `fill_slot` expects, and owns a reference for it.
-        let item = unsafe { agent.start_with(call, steps, raw, Some(fill_slot)) }
+        let item = unsafe { agent.start_with(call, steps, raw, Some(fill_slot), blocks) }
             // SAFETY: `fill_slot` does not run after a refusal, so the reference is still ours.
             .inspect_err(|_| drop(unsafe { Arc::from_raw(context) }))?;
         if let Some(mut routes) = routes {

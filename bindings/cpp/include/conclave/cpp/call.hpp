@@ -99,7 +99,7 @@ Result<T> decode(Core &core, const conclave_completion &done, CallFacts facts) {
         return copy_of<T>(*done.result);
 }
 
-// A blocked thread. The library's thread writes the result, and wakes only this thread.
+// A blocked thread. Whichever thread receives the result writes it, and wakes only this thread.
 template <class T, conclave_status Absent> class Waiter {
   public:
     Waiter(Core &core, conclave_agent_call &call) noexcept : core_(core), facts_(call) {

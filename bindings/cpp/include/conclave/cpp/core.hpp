@@ -80,6 +80,7 @@ class Core : public std::enable_shared_from_this<Core> {
     // call.done does not run.
     conclave_status start(const conclave_agent_call &call, conclave_receipt &receipt, Topic topic,
                           Listener &&listener, Listener &&wanted) noexcept {
+        if (is_shared_ && call.done && !wanted) return start_and_receive(call, receipt);
         const std::uint64_t lease = lease_of_acquire(call);
         const std::size_t slots = std::size_t{bool(listener)} + bool(wanted) + bool(lease);
         auto lock = slots ? guard() : std::unique_lock<std::mutex>();
@@ -93,10 +94,7 @@ class Core : public std::enable_shared_from_this<Core> {
         }
         if (listener) listeners_.add(topic, receipt.item, std::move(listener));
         if (wanted) listeners_.add(Topic::Stream, receipt.item, std::move(wanted));
-        if (lease) {
-            Listeners::Slot *slot = listeners_.find(Topic::Lease, lease);
-            (slot ? *slot : listeners_.add(Topic::Lease, lease, {})).locks++;
-        }
+        if (lease) use_lease(lease);
         return status;
     }
 
@@ -227,6 +225,28 @@ class Core : public std::enable_shared_from_this<Core> {
     static conclave_status refuse(conclave_receipt &receipt) noexcept {
         receipt.reason = "There is no memory for the call.";
         return CONCLAVE_SYSTEM;
+    }
+
+    // The caller has the mutex, and has made room.
+    void use_lease(std::uint64_t lease) noexcept {
+        Listeners::Slot *slot = listeners_.find(Topic::Lease, lease);
+        (slot ? *slot : listeners_.add(Topic::Lease, lease, {})).locks++;
+    }
+
+    // The thread may receive its own answer, so it must not have the mutex meanwhile.
+    conclave_status start_and_receive(const conclave_agent_call &call,
+                                      conclave_receipt &receipt) noexcept {
+        const std::uint64_t lease = lease_of_acquire(call);
+        if (lease) {
+            auto lock = guard();
+            if (!has_memory_for([&] { listeners_.make_room(1); })) return refuse(receipt);
+            use_lease(lease);
+        }
+        if (call.keep_ms && conclave_agent_reuse(agent_, &call, &receipt) == CONCLAVE_OK)
+            return CONCLAVE_OK;
+        conclave_status status = conclave_agent_run(agent_, &call, UINT32_MAX, &receipt, nullptr);
+        if (status != CONCLAVE_OK && lease) leave_lease(lease);
+        return status;
     }
 
     bool try_to_defer(const OwnAnswer &answer) noexcept {

@@ -10,6 +10,9 @@
 #include "frames.h"
 #include "waiter.h"
 
+// An interrupt takes effect only after this wait. A slower call hardly gains from it.
+#define RECEIVE_MS 10u
+
 static_assert(sizeof(void *) == sizeof(jlong), "a context of Java must fit into a pointer");
 
 static void *at(jlong address) {
@@ -60,6 +63,16 @@ static void java_free(JNIEnv *env, jclass type, jlong agent) {
 
 static jint java_start(JNIEnv *env, jobject self, jlong agent, jlong frame) {
     return (jint)frame_start(at(frame), at(agent), conclave_agent_start);
+}
+
+static enum conclave_status start_and_receive(conclave_agent_t *agent,
+                                              const struct conclave_agent_call *call,
+                                              struct conclave_receipt *receipt) {
+    return conclave_agent_run(agent, call, RECEIVE_MS, receipt, NULL);
+}
+
+static jint java_run(JNIEnv *env, jobject self, jlong agent, jlong frame) {
+    return (jint)frame_start(at(frame), at(agent), start_and_receive);
 }
 
 static jint java_reuse(JNIEnv *env, jobject self, jlong agent, jlong frame) {
@@ -187,6 +200,7 @@ static const JNINativeMethod methods[] = {
     {"close", "(J)V", java_close},
     {"free", "(J)V", java_free},
     {"start", "(JJ)I", java_start},
+    {"run", "(JJ)I", java_run},
     {"reuse", "(JJ)I", java_reuse},
     {"end", "(JJ)I", java_end},
     {"check", "(JJ)I", java_check},

@@ -1,5 +1,5 @@
-// A thread that waits for the DONE of one call. The library's thread wakes it directly, which saves
-// the change to the dispatcher's thread.
+// A thread that waits for the DONE of one call. The thread that receives the answer wakes it
+// directly, which saves the change to the dispatcher's thread.
 #ifndef CONCLAVE_JAVA_WAITER_H
 #define CONCLAVE_JAVA_WAITER_H
 

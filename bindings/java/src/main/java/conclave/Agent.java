@@ -85,6 +85,13 @@ final class Agent {
 
   private native int start(long agent, long frame);
 
+  /** Starts a call that has a waiter, and receives answers for a moment or until its own. */
+  int run(Call call) {
+    return run(address, call.address());
+  }
+
+  private native int run(long agent, long frame);
+
   int reuse(Call call) {
     return reuse(address, call.address());
   }

@@ -26,6 +26,11 @@ final class Session {
 
   private final AtomicBoolean spareIsTaken = new AtomicBoolean();
 
+  /** For the one thread that receives its own answer, and so must not have dispatcher.starting. */
+  private final Call receiving = new Call();
+
+  private final AtomicBoolean hasReceiver = new AtomicBoolean();
+
   Session(ClientOptions options) {
     Dispatcher thread = new Dispatcher();
     AtomicLong unreleased = new AtomicLong();
@@ -64,21 +69,29 @@ final class Session {
    */
   boolean start(Consumer<Call> encoder, Item item, long waiter) {
     ConclaveException refusal;
-    dispatcher.starting.lock();
+    boolean receives = waiter != 0 && hasReceiver.compareAndSet(false, true);
+    Call frame = receives ? receiving : call;
+    if (!receives) {
+      dispatcher.starting.lock();
+    }
     try {
-      encoder.accept(call);
+      encoder.accept(frame);
       if (waiter != 0) {
-        call.with(Abi.CALL_CONTEXT, waiter).set(Abi.CALL_HAS_WAITER, 1);
+        frame.with(Abi.CALL_CONTEXT, waiter).set(Abi.CALL_HAS_WAITER, 1);
       } else {
-        call.set(Abi.CALL_CONTEXT, --lastContext);
+        frame.set(Abi.CALL_CONTEXT, --lastContext);
         item.context = lastContext;
         dispatcher.listen(lastContext, item); // the result may come before start() returns
       }
-      int status = agent.start(call);
-      item.number = call.item();
-      refusal = status == Abi.OK ? null : call.refusal(status);
+      int status = receives ? agent.run(frame) : agent.start(frame);
+      item.number = frame.item();
+      refusal = status == Abi.OK ? null : frame.refusal(status);
     } finally {
-      dispatcher.starting.unlock();
+      if (receives) {
+        hasReceiver.setRelease(false);
+      } else {
+        dispatcher.starting.unlock();
+      }
     }
     if (refusal != null) {
       item.fail(refusal);
