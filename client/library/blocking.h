@@ -20,6 +20,11 @@ struct blocking_waiter {
     struct conclave_node node;
 };
 
+// The answer can come before the call has begun to wait, and must not wake the library's thread.
+static inline void waiter_begin(conclave_t *handle) {
+    if (handle->background) background_begin_receiving(handle, false);
+    handle->starts_blocking = true;
+}
 void waiter_done(void *context, const struct conclave_result *result);
 enum conclave_status waiter_wait(conclave_t *handle, struct blocking_waiter *waiter,
                                  enum conclave_status status);
@@ -33,7 +38,7 @@ enum conclave_status waiter_wait(conclave_t *handle, struct blocking_waiter *wai
         enum conclave_status waited =                                                              \
             blocking_refuse(waiting.refused ? CONCLAVE_OTHER_THREAD : CONCLAVE_BAD_REQUEST);       \
         if (!waiting.refused && !handle_calls_back(handle)) {                                      \
-            (handle)->starts_blocking = true;                                                      \
+            waiter_begin(handle);                                                                  \
             waited = waiter_wait(handle, waiter, start(handle, __VA_ARGS__, waiter_done, waiter)); \
         } else if (!waiting.refused) {                                                             \
             (void)blocking_explain(waited, "A callback cannot wait: use the _start function.");    \

@@ -20,12 +20,34 @@ uint64_t handle_now_ns(void) {
 
 // ---------------------------------------------------------------- opening
 
+struct news { // the arguments of a callback. Each uses only some of them
+    conclave_t *handle;
+    enum conclave_status reason;
+    enum conclave_notice notice;
+    uint64_t number; // the value of a notice, a token or a lease
+    uint64_t hold;
+    const char *name;
+    conclave_lost_fn on_lost;
+    void *context; // of on_lost
+    const struct engine_user *user;
+};
+
+static void call_on_notice(void *context) {
+    const struct news *news = context;
+    HANDLE_CALLBACK(news->handle);
+    news->handle->on_notice(news->handle->context, news->notice, news->number);
+}
+
 static void tell_notice(void *context, enum engine_notice notice, uint64_t value) {
     conclave_t *handle = context;
-    if (handle->on_notice && !handle->closing) {
-        HANDLE_CALLBACK(handle);
-        handle->on_notice(handle->context, (enum conclave_notice)notice, value);
-    }
+    struct news news = {handle, .notice = (enum conclave_notice)notice, .number = value};
+    if (handle->on_notice && !handle->closing) handle_call_back(handle, call_on_notice, &news);
+}
+
+static void call_on_taken(void *context) {
+    const struct news *news = context;
+    HANDLE_CALLBACK(news->handle);
+    news->handle->on_taken(news->handle->context, news->name, news->number, news->reason);
 }
 
 static void tell_taken(void *context, uint8_t space, const char *name, uint32_t name_length,
@@ -33,29 +55,42 @@ static void tell_taken(void *context, uint8_t space, const char *name, uint32_t 
     conclave_t *handle = context;
     char text[CONCLAVE_NAME_MAX + 1] = {0};
     memcpy(text, name, name_length);
-    if (handle->on_taken && !handle->closing) {
-        HANDLE_CALLBACK(handle);
-        handle->on_taken(handle->context, text, token, (enum conclave_status)reason);
-    }
+    struct news news = {handle, (enum conclave_status)reason, .number = token, .name = text};
+    if (handle->on_taken && !handle->closing) handle_call_back(handle, call_on_taken, &news);
+}
+
+static void call_on_lost(void *context) {
+    const struct news *news = context;
+    HANDLE_CALLBACK_OF(news->handle, true);
+    news->on_lost(news->context, news->number, news->reason);
 }
 
 static void handle_tell_lost(void *context, conclave_lost_fn lost, void *lost_context,
                              uint64_t lease, enum wire_status_code reason) {
     conclave_t *handle = context;
-    if (handle->closing) return;
-    HANDLE_CALLBACK_OF(handle, true);
-    lost(lost_context, lease, (enum conclave_status)reason);
+    struct news news = {handle, (enum conclave_status)reason, .number = lease, .on_lost = lost,
+                        .context = lost_context};
+    if (!handle->closing) handle_call_back(handle, call_on_lost, &news);
+}
+
+static void call_user(void *context) {
+    const struct news *news = context;
+    const struct conclave_grant grant = {news->handle, news->hold, news->number};
+    bool is_wanted = (int)news->reason == (int)WIRE_WANTED;
+    HANDLE_CALLBACK_OF(news->handle, !is_wanted);
+    if (is_wanted)
+        news->user->on_wanted(news->user->context, &grant);
+    else if (news->user->on_lost)
+        news->user->on_lost(news->user->context, &grant, news->reason);
 }
 
 static void tell_user(void *context, const struct engine_user *user, uint64_t hold, uint64_t token,
                       enum wire_status_code reason) {
-    const struct conclave_grant grant = {context, hold, token};
-    if (grant.handle->closing) return;
-    HANDLE_CALLBACK_OF(grant.handle, reason != WIRE_WANTED);
-    if (reason == WIRE_WANTED)
-        user->on_wanted(user->context, &grant);
-    else if (user->on_lost)
-        user->on_lost(user->context, &grant, (enum conclave_status)reason);
+    conclave_t *handle = context;
+    const struct engine_user copy = *user;
+    struct news news = {handle, (enum conclave_status)reason, .number = token, .hold = hold,
+                        .user = &copy};
+    if (!handle->closing) handle_call_back(handle, call_user, &news);
 }
 
 static struct engine_watchdog read_watchdog(void *context) {

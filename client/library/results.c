@@ -432,6 +432,18 @@ static bool can_have_reason(enum conclave_status status) {
            status == CONCLAVE_UNAUTHENTICATED || status == CONCLAVE_BAD_REQUEST;
 }
 
+struct call_report {
+    const struct handle_call *call;
+    const struct conclave_result *result;
+};
+
+static inline void call_done(void *context) {
+    const struct call_report *report = context;
+    HANDLE_CALLBACK(report->call->handle);
+    callback.filler.gain = report->call->gain;
+    report->call->done(report->call->context, report->result);
+}
+
 void handle_report(struct handle_call *slot, struct conclave_result *result) {
     struct handle_call call = *slot;
     handle_free_call(slot);
@@ -446,9 +458,7 @@ void handle_report(struct handle_call *slot, struct conclave_result *result) {
         handle_wake(call.handle, call.waiter);
         return;
     }
-    HANDLE_CALLBACK(call.handle);
-    callback.filler.gain = call.gain;
-    call.done(call.context, result);
+    handle_call_back(call.handle, call_done, &(struct call_report){&call, result});
 }
 
 static void record_what_was_acquired(struct handle_call *call, struct conclave_result *to,

@@ -39,12 +39,31 @@ const char *conclave_what_name(enum conclave_what what) {
     return known ? names[what] : "unknown";
 }
 
-// True: the callback has added to the queue.
-static bool handle_watch_call_back(const struct handle_watch *watch,
-                                   const struct conclave_event *event) {
-    HANDLE_CALLBACK(watch->handle);
-    watch->on_event(watch->context, event);
-    return callback.filler.has_added;
+struct watch_news {            // the arguments of a callback. Each uses only some of them
+    struct handle_watch watch; // a copy, because the callback may close the watch
+    const struct conclave_event *event;
+    enum conclave_status status;
+    uint64_t revision;
+    bool is_queued; // on_event has added to the queue
+};
+
+static void call_on_event(void *context) {
+    struct watch_news *news = context;
+    HANDLE_CALLBACK(news->watch.handle);
+    news->watch.on_event(news->watch.context, news->event);
+    news->is_queued = callback.filler.has_added;
+}
+
+static void call_on_end(void *context) {
+    const struct watch_news *news = context;
+    HANDLE_CALLBACK(news->watch.handle);
+    if (news->watch.on_end) news->watch.on_end(news->watch.context, news->status, news->revision);
+}
+
+static void call_on_quorum(void *context) {
+    const struct watch_news *news = context;
+    HANDLE_CALLBACK(news->watch.handle);
+    news->watch.on_quorum(news->watch.context, news->status != CONCLAVE_TIMEOUT);
 }
 
 void handle_tell_event(struct handle_watch *watch, struct conclave_event event) {
@@ -57,10 +76,10 @@ void handle_tell_event(struct handle_watch *watch, struct conclave_event event) 
         event.value = memcpy(value, event.value, event.value_length);
         value[event.value_length] = 0;
     }
-    struct handle_watch copy = *watch;
-    handle_wake(copy.handle, copy.waiter);
-    bool queued = handle_watch_call_back(&copy, &event);
-    if (queued && watch->id == copy.id) watch->queued = true;
+    struct watch_news news = {*watch, &event};
+    handle_wake(watch->handle, watch->waiter);
+    handle_call_back(watch->handle, call_on_event, &news);
+    if (news.is_queued && watch->id == news.watch.id) watch->queued = true;
 }
 
 bool handle_watch_is_paused(const struct handle_watch *watch) {
@@ -68,12 +87,11 @@ bool handle_watch_is_paused(const struct handle_watch *watch) {
 }
 
 void handle_end_watch(struct handle_watch *slot, enum wire_status_code status, uint64_t revision) {
-    struct handle_watch watch = *slot;
+    if (slot->handle->closing) status = ENGINE_CLOSED;
+    struct watch_news news = {*slot, .status = (enum conclave_status)status, .revision = revision};
     slot->id = 0;
-    if (watch.handle->closing) status = ENGINE_CLOSED;
-    handle_wake(watch.handle, watch.waiter);
-    HANDLE_CALLBACK(watch.handle);
-    if (watch.on_end) watch.on_end(watch.context, (enum conclave_status)status, revision);
+    handle_wake(slot->handle, slot->waiter);
+    handle_call_back(slot->handle, call_on_end, &news);
 }
 
 void handle_close_watch(struct handle_watch *watch) {
@@ -178,9 +196,8 @@ static void on_quorum_checked(void *context, const struct engine_result *answer)
             handle_close_watch(watch);
             handle_end_watch(watch, ENGINE_TIMEOUT, 0);
         } else if (watch->on_quorum) {
-            const struct handle_watch copy = *watch;
-            HANDLE_CALLBACK(handle);
-            copy.on_quorum(copy.context, !is_silent);
+            struct watch_news news = {*watch, .status = (enum conclave_status)answer->status};
+            handle_call_back(handle, call_on_quorum, &news);
         }
     }
 }

@@ -1,6 +1,7 @@
 // Handles with a background thread, handles that two threads use by mistake, and structs with a size.
 #include <pthread.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -144,6 +145,171 @@ static void a_second_thread_is_refused_without_background(void **state) {
     soon(c, conclave_problem(c) && strstr(conclave_problem(c), "Two threads"));
     ok(conclave_time(c, NULL));
     conclave_close(c);
+}
+
+// ---------------------------------------------------------------- the receiver
+
+struct locker {
+    conclave_t *handle;
+    const char *name;
+    uint64_t lease;
+};
+
+static struct locker locker_of(conclave_handles_t *all, const char *name) {
+    conclave_t *handle = conclave_handles_for(all, name);
+    return (struct locker){handle, name, live_lease(handle, 600000)};
+}
+
+static void lock_and_release(void *context) {
+    const struct locker *locker = context;
+    struct conclave_grant grant;
+    ok(live_lock(locker->handle, locker->name, locker->lease, 0, &grant));
+    ok(conclave_grant_release(&grant));
+}
+
+static void *wait_for_lock(void *context) {
+    const struct locker *locker = context;
+    struct conclave_grant grant;
+    enum conclave_status status =
+        live_lock(locker->handle, locker->name, locker->lease, CONCLAVE_WAIT_FOREVER, &grant);
+    return (void *)(uintptr_t)(status ?: conclave_grant_release(&grant));
+}
+
+static void join_ok(pthread_t thread) {
+    void *status;
+    assert_int_equal(pthread_join(thread, &status), 0);
+    assert_null(status);
+}
+
+static void a_lone_caller_wakes_no_thread(void **state) {
+    conclave_handles_t *all = open_shared();
+    char name[] = "lone a";
+    for (uint32_t group = 0; group < 2; group++) {
+        while (conclave_group_of(name, 2) != group) name[5]++;
+        struct locker locker = locker_of(all, name);
+        assert_true(live_pairs_wake_no_thread(lock_and_release, &locker));
+    }
+    conclave_handles_close(all);
+}
+
+static void a_long_wait_lets_another_caller_receive(void **state) {
+    conclave_handles_t *all = open_shared();
+    struct locker waiter = locker_of(all, "{l}long"), locker = locker_of(all, "{l}short");
+    struct conclave_grant grant;
+    pthread_t thread;
+    ok(live_lock(locker.handle, waiter.name, locker.lease, 0, &grant));
+    assert_int_equal(pthread_create(&thread, NULL, wait_for_lock, &waiter), 0);
+    (void)usleep(150000);
+    assert_true(live_pairs_wake_no_thread(lock_and_release, &locker));
+    ok(conclave_grant_release(&grant));
+    join_ok(thread);
+    conclave_handles_close(all);
+}
+
+struct record {
+    conclave_t *handle;
+    pthread_t caller;
+    char *stack; // of the caller
+    size_t stack_bytes;
+    atomic_int callbacks, on_caller, passed;
+};
+
+static void record_callback(struct record *record) {
+    record->on_caller += pthread_self() == record->caller;
+    record->callbacks++;
+}
+
+// A result lies on the stack of the thread that runs the round.
+static void record_done(void *context, const struct conclave_result *result) {
+    struct record *record = context;
+    record->passed += (uintptr_t)result - (uintptr_t)record->stack < record->stack_bytes;
+    if (conclave_time(record->handle, NULL) == CONCLAVE_BAD_REQUEST) record_callback(record);
+}
+
+static void record_event(void *context, const struct conclave_event *event) {
+    record_callback(context);
+}
+
+static void record_lost(void *context, uint64_t lease, enum conclave_status reason) {
+    record_callback(context);
+}
+
+static void record_grant_lost(void *context, const struct conclave_grant *grant,
+                              enum conclave_status reason) {
+    record_callback(context);
+}
+
+// The first call after a callback does not receive, but those that follow it do.
+static void call_until_callbacks(struct record *record, int count) {
+    count += record->callbacks;
+    for (int i = 0; i < 2; i++) ok(conclave_time(record->handle, NULL));
+    ok(conclave_time_start(record->handle, record_done, record));
+    for (int i = 0; i < 100000 && record->callbacks < count; i++)
+        ok(conclave_time(record->handle, NULL));
+}
+
+static void callbacks_stay_on_the_librarys_thread(void **state) {
+    conclave_handles_t *all = open_shared();
+    conclave_t *c = conclave_handles_for(all, "{s}");
+    struct record record = {c, pthread_self()};
+    pthread_attr_t attributes;
+    assert_int_equal(pthread_getattr_np(pthread_self(), &attributes), 0);
+    (void)pthread_attr_getstack(&attributes, (void **)&record.stack, &record.stack_bytes);
+    (void)pthread_attr_destroy(&attributes);
+    const struct conclave_keys_watch_options watch = {.name = "{s}key",
+                                                      .name_length = 6,
+                                                      .on_event = record_event,
+                                                      .context = &record,
+                                                      .present = true};
+    const struct conclave_lease_options lease = {60000, .on_lost = record_lost, .context = &record};
+    struct conclave_grant_options lock = {.on_lost = record_grant_lost, .context = &record};
+    struct conclave_grant grant;
+    uint64_t id;
+    ok(conclave_keys_watch(c, &watch, &id));
+    for (int round = 0; round < 50; round++) {
+        ok(conclave_lease_open(c, &lease, &lock.lease));
+        ok(conclave_grant_acquire(c, "{s}lock", &lock, &grant));
+        ok(live_put(c, "{s}key", ""));
+        call_until_callbacks(&record, 1);
+        ok(conclave_lease_revoke(c, lock.lease));
+        call_until_callbacks(&record, 1);
+    }
+    AWAIT(record.callbacks >= 50 * 4);
+    assert_int_equal(record.on_caller, 0);
+#ifndef LIVE_SANITIZED // which moves variables off the stack
+    assert_true(record.passed > 0);
+#endif
+    conclave_handles_close(all);
+}
+
+static atomic_bool is_held_up, is_served, has_seen_it;
+
+static void hold_up(int number) {
+    is_held_up = true;
+    for (int ms = 0; ms < 3000 && !is_served; ms++) (void)usleep(1000);
+    has_seen_it = is_served;
+}
+
+// The signal can also come while its thread has the mutex, which stops all. Hence the repetition.
+static void a_signal_handler_in_the_receiver_stops_no_other_call(void **state) {
+    conclave_handles_t *all = open_shared();
+    struct locker waiter = locker_of(all, "held up"), holder = locker_of(all, "held up");
+    (void)signal(SIGUSR1, hold_up);
+    for (int i = 0; i < 5 && !has_seen_it; i++) {
+        struct conclave_grant grant;
+        pthread_t thread;
+        is_held_up = is_served = false;
+        ok(live_lock(holder.handle, holder.name, holder.lease, 0, &grant));
+        assert_int_equal(pthread_create(&thread, NULL, wait_for_lock, &waiter), 0);
+        (void)usleep(20000);
+        assert_int_equal(pthread_kill(thread, SIGUSR1), 0);
+        AWAIT(is_held_up);
+        ok(conclave_grant_release(&grant));
+        is_served = true;
+        join_ok(thread);
+    }
+    assert_true(has_seen_it);
+    conclave_handles_close(all);
 }
 
 // ---------------------------------------------------------------- losses behind a callback
@@ -503,6 +669,10 @@ SUITE(client_threads) {
         cmocka_unit_test(threads_share_a_handle),
         cmocka_unit_test(fork_while_another_thread_is_in_a_call),
         cmocka_unit_test(a_second_thread_is_refused_without_background),
+        cmocka_unit_test(a_lone_caller_wakes_no_thread),
+        cmocka_unit_test(a_long_wait_lets_another_caller_receive),
+        cmocka_unit_test(callbacks_stay_on_the_librarys_thread),
+        cmocka_unit_test(a_signal_handler_in_the_receiver_stops_no_other_call),
         cmocka_unit_test(a_loss_passes_a_blocked_callback),
         cmocka_unit_test(a_loss_passes_a_run_of_short_callbacks),
         cmocka_unit_test(a_close_tells_losses_before_it_waits_for_a_callback),
