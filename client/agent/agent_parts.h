@@ -12,6 +12,7 @@
 //   sending.c    converts those calls to calls of a handle
 //   watching.c   watches and observers
 //   failures.c   what counts as an error, and its text
+//   extension.c  what only Python's package needs
 //
 // The lock of the first handle (HANDLE_USE) protects all of the agent's state. Callbacks of the
 // handles may run the program's `deliver`, which may start and end items. So a part finishes its
@@ -35,6 +36,7 @@
 struct agent_terms { // the options of a lease. Locks with equal terms share one
     uint64_t ttl_ms, margin_ms, delay_ms;
     struct conclave_bytes note;
+    uint64_t adopted; // the number of a lease that exists already; or 0
 };
 
 enum agent_lease_state : uint8_t { AGENT_LEASE_OPENING, AGENT_LEASE_OPEN, AGENT_LEASE_ENDED };
@@ -169,6 +171,8 @@ struct conclave_agent {
     uint32_t chunk_count;
     size_t parked_bytes;
     struct conclave_step *steps; // room for one transaction
+    bool is_extended;            // see extension.h
+    char program[33];            // the name that its leases show. Empty: that of the process
 };
 
 // ---- arguments.c

@@ -1,6 +1,6 @@
 // Checks the call of an agent, and finds its group. The sentences reach the users of every binding,
 // so they name no field of C.
-#include "agent_parts.h"
+#include "extension.h"
 
 #define NAME_OVERHEAD_BYTES 4u // of each of several names: see conclave_grant_options.more_names
 
@@ -83,7 +83,7 @@ static bool check_key(struct call_review *review, struct conclave_bytes name) {
 }
 
 static void check_text(struct call_review *review, struct conclave_bytes text) {
-    (void)require(review, is_text(text),
+    (void)require(review, review->agent->is_extended || is_text(text),
                   "Only the name of a key may have any bytes. Other names and notes must be UTF-8 "
                   "without a zero byte.");
 }
@@ -103,6 +103,7 @@ static bool check_bound(struct call_review *review, struct conclave_bytes bound)
     if (!require(review, fits(bound, 0, CONCLAVE_NAME_MAX),
                  "A prefix, and each end of a range, has at most 255 bytes."))
         return false;
+    if (review->agent->is_extended) return true; // the call names its group
     if (demand(review, review->agent->group_count == 1 || has_braces(bound), CONCLAVE_OTHER_GROUP,
                "This cluster has several groups, and this call works with only one: begin the "
                "prefix, or both ends of the range, with a part in braces, such as {job7}/."))
@@ -198,13 +199,18 @@ static void check_release(struct call_review *review, const struct conclave_agen
 
 // ---------------------------------------------------------------- keys
 
+// The keys of an extended agent name their leases by number.
+static void check_lease_of_key(struct call_review *review, uint64_t lease) {
+    if (lease && !review->agent->is_extended) check_item(review, lease, CONCLAVE_AGENT_OPEN_LEASE);
+}
+
 static void check_write(struct call_review *review, const struct conclave_agent_call *call) {
     bool compares = (call->flags & AGENT_COMPARISONS) != 0;
     uint64_t wanted = call->flags & CONCLAVE_AGENT_IF_REVISION ? call->revision : call->version;
     (void)check_key(review, call->name);
     check_value(review, call->value, CONCLAVE_LARGE_MAX);
     if (call->item) check_item(review, call->item, CONCLAVE_AGENT_ACQUIRE);
-    if (call->lease) check_item(review, call->lease, CONCLAVE_AGENT_OPEN_LEASE);
+    check_lease_of_key(review, call->lease);
     (void)require(review, !call->lease || !call->ttl_ms, "A key has either a lease or a TTL.");
     (void)require(review, call->ttl_ms <= CONCLAVE_LONG_TTL_MS_MAX,
                   "The TTL of a key is at most 136 years.");
@@ -236,7 +242,8 @@ static void check_step(struct call_review *review, const struct conclave_agent_s
                       "deleted. If you mean that, use the action that deletes all keys.");
     if (step->kind == CONCLAVE_IF_GRANT) {
         (void)require(review, step->name.length == 0, "The fence of a grant has no name.");
-        check_item(review, step->number, CONCLAVE_AGENT_ACQUIRE);
+        if (step->number || !review->agent->is_extended)
+            check_item(review, step->number, CONCLAVE_AGENT_ACQUIRE);
     } else if (step->kind == CONCLAVE_IF_RANGE || step->kind == CONCLAVE_DO_DELETE_RANGE) {
         (void)check_bound(review, step->name);
         (void)check_bound(review, step->value);
@@ -248,8 +255,7 @@ static void check_step(struct call_review *review, const struct conclave_agent_s
     } else {
         (void)check_key(review, step->name);
     }
-    if (step->kind == CONCLAVE_DO_PUT && step->number)
-        check_item(review, step->number, CONCLAVE_AGENT_OPEN_LEASE);
+    if (step->kind == CONCLAVE_DO_PUT) check_lease_of_key(review, step->number);
 }
 
 static void check_steps(struct call_review *review, const struct conclave_agent_call *call) {
@@ -290,14 +296,26 @@ static void check_watch(struct call_review *review, const struct conclave_agent_
 // ---------------------------------------------------------------- the call
 
 // A parked call is copied with all that it points to, so even unused fields must be sound.
-static bool has_only_own_fields(const struct conclave_agent_call *call) {
+static bool has_only_own_fields(const conclave_agent_t *agent,
+                                const struct conclave_agent_call *call) {
     uint32_t operation = call->operation;
-    bool has_steps = operation == CONCLAVE_AGENT_TRANSACT || operation == CONCLAVE_AGENT_COMMIT;
+    bool has_steps = operation == CONCLAVE_AGENT_TRANSACT || operation == CONCLAVE_AGENT_COMMIT ||
+                     (agent->is_extended &&
+                      (operation == CONCLAVE_AGENT_PUT || operation == CONCLAVE_AGENT_DELETE));
     return fits(call->name, 0, SIZE_MAX) && fits(call->value, 0, SIZE_MAX) &&
            (operation == CONCLAVE_AGENT_LIST || call->after.length == 0) &&
            (operation == CONCLAVE_AGENT_ACQUIRE || call->more_count == 0) &&
            (operation != CONCLAVE_AGENT_OPEN_LEASE || call->value.length == 0) &&
-           (has_steps || call->step_count == 0) && call->reserved == 0;
+           (has_steps || call->step_count == 0) &&
+           call->reserved < (agent->is_extended ? agent->group_count : 1);
+}
+
+// The handle checks the rest.
+static void check_extension(struct call_review *review, const struct conclave_agent_call *call) {
+    bool has_text = call->operation != AGENT_REQUEST;
+    (void)check_bound(review, call->name);
+    if (has_text) (void)check_bound(review, call->value);
+    if (call->operation == AGENT_REVOKE) check_item(review, call->item, CONCLAVE_AGENT_ACQUIRE);
 }
 
 static void check_operation(struct call_review *review, const struct conclave_agent_call *call) {
@@ -317,6 +335,7 @@ static void check_operation(struct call_review *review, const struct conclave_ag
     case CONCLAVE_AGENT_OPEN_LEASE:
         (void)check_key(review, call->name);
         check_terms(review, call);
+        (void)require(review, !call->token || review->agent->is_extended, "A lease has no token.");
         break;
     case CONCLAVE_AGENT_CHECK:
         check_name(review, call->name);
@@ -334,6 +353,7 @@ static void check_operation(struct call_review *review, const struct conclave_ag
     case CONCLAVE_AGENT_DELETE:
     case CONCLAVE_AGENT_ADD:
         check_write(review, call);
+        if (call->step_count > 0) check_steps(review, call);
         break;
     case CONCLAVE_AGENT_LIST:
         check_list(review, call);
@@ -346,7 +366,9 @@ static void check_operation(struct call_review *review, const struct conclave_ag
         check_watch(review, call);
         break;
     default:
-        (void)require(review, false, "The operation is unknown.");
+        if (require(review, review->agent->is_extended && agent_is_extension(call->operation),
+                    "The operation is unknown."))
+            check_extension(review, call);
     }
 }
 
@@ -355,10 +377,13 @@ enum conclave_status agent_check_call(conclave_agent_t *agent,
                                       struct agent_group **group, const char **reason) {
     struct call_review review = {.agent = agent};
     if (require(&review, SIZED_FITS(call), SIZED_REFUSAL) &&
-        require(&review, has_only_own_fields(call), "The call has a field of another operation.") &&
+        require(&review, has_only_own_fields(agent, call),
+                "The call has a field of another operation.") &&
         require(&review, handle_times_fit(call->wait_ms, call->keep_ms),
-                "A time to wait or to keep is at most 24 hours, or for ever."))
+                "A time to wait or to keep is at most 24 hours, or for ever.")) {
+        if (agent->is_extended) review.group = &agent->groups[call->reserved];
         check_operation(&review, call);
+    }
     *group = review.group ? review.group : &agent->groups[0];
     *reason = review.reason;
     return review.status;

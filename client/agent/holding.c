@@ -5,7 +5,7 @@
 //                  +---- OPEN_LEASE --------+
 //
 // An upgrade is an acquire that needs no lease, and whose item ends with its result.
-#include "agent_parts.h"
+#include "extension.h"
 
 static bool is_lease(const struct agent_item *item) {
     return item->operation == CONCLAVE_AGENT_OPEN_LEASE;
@@ -89,7 +89,8 @@ static void use_lease(struct agent_item *item, struct agent_lease *lease) {
 
 static bool choose_lease(struct agent_item *item, const struct agent_terms *terms) {
     const struct conclave_grant_options *options = &item->claim.options;
-    bool sole = options->kind > CONCLAVE_SHARED || options->more_count > 0;
+    bool sole = options->kind > CONCLAVE_SHARED || options->more_count > 0 ||
+                (item->agent->is_extended && options->keep_ms == 0);
     struct agent_lease *lease = agent_pool_find(item->group, terms, sole);
     if (!lease) lease = agent_pool_open(item->group, terms, sole, NULL);
     if (lease) use_lease(item, lease);
@@ -232,6 +233,8 @@ static enum conclave_status begin_attempt(struct agent_item *item,
     enum conclave_status status = agent_hold_check_subject(item);
     if (status != CONCLAVE_OK) return status;
     item->claim.has_new_lease = false;
+    if (terms->adopted && agent_pool_find_open(item->group, terms->adopted))
+        return CONCLAVE_BAD_REQUEST;
     if (!is_upgrade(item))
         return find_first_lease(item, terms) ? retry(item, ask(item)) : CONCLAVE_LIMIT;
     item->state = AGENT_ACQUIRING;
@@ -334,13 +337,16 @@ enum conclave_status agent_hold_end(struct agent_item *item) {
 
 enum conclave_status agent_hold_release(struct agent_item *item, conclave_done_fn done,
                                         struct agent_item *release) {
-    if (agent_hold_check(item) != CONCLAVE_OK) return agent_hold_end(item);
+    // Only the handle's answer tells an extended agent's caller which name was lost.
+    bool names_loss = item && item->state == AGENT_PARTLY && item->agent->is_extended;
+    if (agent_hold_check(item) != CONCLAVE_OK && !names_loss) return agent_hold_end(item);
     enum conclave_status status = is_lease(item)
                                       ? agent_pool_revoke(item->lease, done, release)
                                       : conclave_grant_release_start(&item->grant, done, release);
     if (status != CONCLAVE_OK) return status;
     // The revocation of an idle lease must not overtake the release.
     release->lease = item->lease;
+    release->loss = names_loss ? item->loss : CONCLAVE_OK;
     agent_pool_use(item->lease);
     agent_item_free(item);
     return CONCLAVE_OK;

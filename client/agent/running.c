@@ -1,6 +1,6 @@
 // Limits the calls in flight. A group runs `operations` calls at a time. Further calls of a shared
 // agent are *parked*: they wait in their order, with a copy of their arguments.
-#include "agent_parts.h"
+#include "extension.h"
 #include "result_copy.h"
 
 #define PARKED_BYTES_MAX (256 * MIB)
@@ -106,10 +106,31 @@ static void expire_parked(struct agent_group *group, const char *reason) {
 
 // ---------------------------------------------------------------- starting and ending
 
+// The release has succeeded, and a lease that was not revoked expires.
+static void on_revoked(void *context, const struct conclave_result *answer) {
+    on_done(context, &(struct conclave_result){.status = CONCLAVE_OK});
+}
+
+// True: the release goes on until its separated lease has ended, and with it the keys.
+static bool revoke_after_release(struct agent_item *item, enum conclave_status status) {
+    struct agent_lease *lease = item->lease; // only a release has one here
+    return lease && item->agent->is_extended && status == CONCLAVE_OK && lease->sole &&
+           !lease->pooled && lease->state == AGENT_LEASE_OPEN &&
+           agent_pool_revoke(lease, on_revoked, item) == CONCLAVE_OK;
+}
+
+// The caller of an extended agent also learns which fence has failed, and why a name was lost.
+static void finish_extended(struct agent_item *item, struct conclave_result result) {
+    bool writes = item->operation == CONCLAVE_AGENT_PUT || item->operation == CONCLAVE_AGENT_DELETE;
+    if (writes && result.status == CONCLAVE_STALE_TOKEN) result.count = result.step;
+    if (item->operation == CONCLAVE_AGENT_RELEASE) result.status = item->loss ?: result.status;
+    agent_finish(item, &result);
+}
+
 static void on_done(void *context, const struct conclave_result *answer) {
     struct agent_item *item = context;
     struct agent_group *group = item->group;
-    if (item->agent->has_ended) return;
+    if (item->agent->has_ended || revoke_after_release(item, answer->status)) return;
     group->running -= item->weight;
     if (item->state == AGENT_DROPPED) {
         agent_item_free(item);
@@ -117,6 +138,8 @@ static void on_done(void *context, const struct conclave_result *answer) {
         struct conclave_result result = *answer;
         agent_adapt_result(item, &result);
         agent_finish(item, &result);
+    } else if (item->agent->is_extended) {
+        finish_extended(item, *answer);
     } else {
         agent_finish(item, answer);
     }
