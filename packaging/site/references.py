@@ -15,7 +15,8 @@ DEFINED = re.compile(r"^(?:struct|enum) \w+(?= \{)|\bconclave_\w+(?=\)?\(|(?<=_t
 MARKUP = re.compile(r"(`[^`]*`|(?<= )\*\w[\w -]*\w\*)|[*_\[\]\\<]")  # code and emphasis are meant, the rest is not
 MENTION = re.compile(r"(?<![\w/])(?:docs/[\w/-]+\.md(?:#[\w-]+)?|conclave/\w+\.h\b)")
 CLASS_OR_FIELD = re.compile(r"^class .*|^    [a-z]\w*(?:: | = (?!_)).*", re.M)  # "name = _wrapper(...)" is a method
-INTERNAL = re.compile(r"Lease\.(?:begin|end|ended|is_inherited|loss|note_keys)")  # for the other modules of the package
+# For the other modules of the package.
+INTERNAL = re.compile(r"Lease\.(?:begin|drop|end|is_inherited|loss|note_keys|taken)")
 
 
 def link(mention: str) -> str:

@@ -2,7 +2,7 @@
 python_run = find_program('run.sh')
 python_needs = [conclave_cli, conclaved, python_native]
 foreach name, seconds : {'cache': 5, 'cancel': 5, 'commits': 5, 'holds': 5, 'idioms': 5, 'kept': 10, 'losses': 10,
-    'manual': 15, 'native': 1, 'operations': 20, 'package': 20, 'signals': 20,
+    'manual': 15, 'native': 1, 'operations': 20, 'package': 20, 'pool': 5, 'signals': 20,
     'surroundings': 30, 'waiters': 20}
   test('python_' + name, python_run, args: [meson.project_build_root(), files('test_' + name + '.py')],
     depends: python_needs,

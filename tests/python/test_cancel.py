@@ -7,7 +7,7 @@ import unittest
 from unittest import mock
 
 import conclave
-from conclave import _connection, _native, _worker, txn
+from conclave import _connection, _worker, txn
 from harness.faults import paused
 from support import cluster, run_program
 
@@ -23,37 +23,25 @@ CHANGES = {
 
 class Cancelling(unittest.IsolatedAsyncioTestCase):
     def setUp(self):
-        self.name, self.calls, call = "{%s}" % self._testMethodName, [], _connection.Link.call
-
-        def record(link, function, *arguments):
-            self.calls.append(function)
-            return call(link, function, *arguments)
-
-        self.enterContext(mock.patch.object(_connection.Link, "call", record))
-
-    def assert_abandoned_before_next_call(self):
-        next_call = self.calls.index(_native.counter)
-        self.assertIn(_native.abandon, self.calls[:next_call])
+        self.name = "{%s}" % self._testMethodName
 
     async def test_a_cancelled_task(self):
         async with conclave.aio.Client(timeout=60) as client:
             await client.get(self.name)
-            for what, change in CHANGES.items():
+            for count, (what, change) in enumerate(CHANGES.items(), 1):
                 with self.subTest(what), paused(cluster):
-                    self.calls.clear()
                     task = asyncio.ensure_future(change(client, self.name))
                     await asyncio.sleep(0)
                     task.cancel()
-                    await client.counters()  # before the task has run again
-                    self.assert_abandoned_before_next_call()
+                    self.assertEqual((await client.counters())["abandoned"], count)
+                    self.assertFalse(task.done(), "the task has run again")
 
     async def test_wait_for(self):
         async with conclave.aio.Client(timeout=60) as client:
             await client.get(self.name)
             with paused(cluster), self.assertRaises(asyncio.TimeoutError):
                 await asyncio.wait_for(client.put(self.name, "old"), 0.05)
-            await client.counters()
-        self.assert_abandoned_before_next_call()
+            self.assertEqual((await client.counters())["abandoned"], 1)
 
     def delay_worker(self):
         _worker.worker.post(lambda: time.sleep(0.3))
@@ -67,7 +55,7 @@ class Cancelling(unittest.IsolatedAsyncioTestCase):
                 self.delay_worker()
                 task.cancel()
                 await asyncio.wait([task])
-                self.assertIn(_native.abandon, self.calls)
+                self.assertEqual((await client.counters())["abandoned"], 1)
 
     def test_an_interrupted_call_ends_only_when_the_library_knows(self):
         def interrupt(*_):
@@ -81,7 +69,7 @@ class Cancelling(unittest.IsolatedAsyncioTestCase):
                 with contextlib.suppress(KeyboardInterrupt):
                     signal.setitimer(signal.ITIMER_REAL, 0.2)
                     client.put(self.name, "old")
-                self.assertIn(_native.abandon, self.calls)
+                self.assertEqual(client.counters()["abandoned"], 1)
 
     def test_keyboard_interrupt(self):
         self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, signal.default_int_handler))
@@ -91,8 +79,7 @@ class Cancelling(unittest.IsolatedAsyncioTestCase):
                 with contextlib.suppress(KeyboardInterrupt):
                     signal.setitimer(signal.ITIMER_REAL, 0.2)
                     client.put(self.name, "old")
-                client.counters()
-        self.assert_abandoned_before_next_call()
+                self.assertEqual(client.counters()["abandoned"], 1)
 
     def test_the_time_limit_of_the_package(self):
         """It ends a call that has had to connect before the library's own timeout does."""
@@ -100,9 +87,8 @@ class Cancelling(unittest.IsolatedAsyncioTestCase):
             client.get(self.name)
             with mock.patch.object(_connection.Link, "connect", mock.AsyncMock(return_value=1)), paused(cluster):
                 client._connection.present.timeout = 0
-                self.assertRaises(conclave.UnknownOutcome, client.put, self.name, "old")
-                client.counters()
-        self.assert_abandoned_before_next_call()
+                self.assertRaises(conclave.UnknownOutcome, CHANGES["transaction"], client, self.name)
+                self.assertEqual(client.counters()["abandoned"], 1)
 
     def test_a_timeout_of_gevent(self):
         program = f"""

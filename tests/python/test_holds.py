@@ -9,7 +9,7 @@ import unittest
 from unittest import mock
 
 import conclave
-from conclave import _connection, txn
+from conclave import _connection, _grants, _native, txn
 from conclave._worker import worker
 from harness.faults import paused
 from harness.waiting import eventually
@@ -178,14 +178,14 @@ class Holds(unittest.IsolatedAsyncioTestCase):
         self.assertLess(max(await readers), await writer)
 
     def test_the_end_of_a_block_asks_the_library(self):
-        with mock.patch.object(_connection.Link, "tell_taken"), conclave.Client() as deaf:
+        with mock.patch.object(_grants.Lease, "_on_notice"), conclave.Client() as deaf:
             with self.assertRaises(conclave.LockLost), self.kept(deaf):
                 self.b.force_release(self.name)
                 eventually(lambda: deaf.counters()["taken"])
 
     def test_a_wait_for_a_loss_asks_the_clock(self):
         with self.assertRaises(conclave.LockLost), self.kept(self.a, keep=0) as token:
-            with mock.patch.object(_connection.Link, "remaining_ms", return_value=0):
+            with mock.patch.object(_native, "remaining_ms", return_value=0):
                 loss = token.wait_lost(0)
             self.b.force_release(self.name)
         self.assertEqual(loss.status, "lease_expired")
@@ -197,12 +197,12 @@ class Holds(unittest.IsolatedAsyncioTestCase):
             upgrade = asyncio.create_task(self.tasks.upgrade(token))
             await asyncio.sleep(0)
             eventually(lambda: self.a.waiters(self.name))
-            with gate:  # the worker gets the cancellation when the upgrade has succeeded
+            with gate:  # the task is cancelled when the upgrade has succeeded, and before it hears of that
                 worker.post(gate.acquire)
+                cluster.conclave("force-release", self.name, "--token", str(reader), "--yes")
+                eventually(lambda: token.lease._ask(_native.token) > token)
                 upgrade.cancel()
                 await asyncio.wait([upgrade])
-                cluster.conclave("force-release", self.name, "--token", str(reader), "--yes")
-                eventually(lambda: token.lease._token_of(0) > token)
             await self.tasks.put(self.name, "", if_token=token)
 
     def test_a_changing_note_leaves_no_leases_behind(self):

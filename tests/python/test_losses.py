@@ -106,16 +106,21 @@ class Shortages(WithClient):
                 self.client.force_release("no thread")
                 self.assertEqual(told.get(timeout=TIMEOUT_S).status, "forced")
 
-    def test_a_kept_lock_is_lost_while_its_grant_is_in_the_queue(self):
-        told, acquire = queue.Queue(), conclave._kept.KeptGrant._acquire
+    def test_a_kept_lock_is_lost_before_its_acquire_returns(self):
+        told, reuse = queue.Queue(), conclave._kept.KeptGrant._reuse
 
-        async def lose_and_acquire(grant, end):
-            grant._lose(conclave.LockLost("", "lease_expired"))
-            await acquire(grant, end)
+        def reuse_and_lose(grant, call):
+            token = reuse(grant, call)
+            self.client.force_release("queued")
+            told.put(told.get(timeout=TIMEOUT_S))
+            return token
 
-        with mock.patch.object(conclave._kept.KeptGrant, "_acquire", lose_and_acquire):
-            with self.assertRaises(conclave.LockLost), self.client.lock("queued", keep=1, on_lost=told.put):
-                self.assertEqual(told.get(timeout=TIMEOUT_S).status, "lease_expired")
+        with self.client.lock("queued", keep=600):
+            pass
+        with mock.patch.object(conclave._kept.KeptGrant, "_reuse", reuse_and_lose):
+            with self.assertRaises(conclave.LockLost), self.client.lock("queued", keep=600, on_lost=told.put) as token:
+                self.assertFalse(token.held)
+        self.assertEqual(told.get(timeout=TIMEOUT_S).status, "forced")
 
 
 # Each program takes a lock, prints a line, and then waits in its own way until its input ends.

@@ -4,7 +4,6 @@ import datetime
 import importlib.metadata
 import os
 import pickle
-import queue
 import sys
 import time
 import unittest
@@ -12,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import conclave
-from conclave import _connection, _native, _reading, txn
+from conclave import _grants, _native, _reading, txn
 from harness.faults import paused
 from harness.waiting import eventually
 from support import cluster
@@ -91,19 +90,17 @@ class Fencing(WithClient):
 
     def test_the_lost_name_is_told_if_its_notice_comes_during_the_release(self):
         lock = self.client.lock(["{late}/a", "{late}/b"], ttl=600)
-        grant, notices = lock.acquire()._grant, queue.Queue()
-        link, start = grant._link, grant._link.start
-        link.grants[grant._native_grant.handle, grant._native_grant.id] = notices.put
-        self.client.force_release("{late}/b")
-        notice = notices.get(timeout=60)
+        request = _grants.Lease._request
 
-        def start_and_notify(*arguments):
-            request = start(*arguments)
-            grant._on_notice(notice)
-            return request
+        def lose_and_release(grant, operation):
+            self.client.force_release("{late}/b")
+            eventually(lambda: grant._ask(_native.check))
+            return request(grant, operation)
 
-        with mock.patch.object(link, "start", start_and_notify):
+        lock.acquire()
+        with mock.patch.object(_grants.Lease, "_request", lose_and_release):
             self.assertRaisesRegex(conclave.LockLost, "/b' was lost. It was released by force", lock.release)
+        eventually(lambda: not self.client.holders("{late}/a"))
 
     def test_a_lost_grant_ends_its_lease(self):
         c = self.client
@@ -127,7 +124,7 @@ class Fencing(WithClient):
             lambda token: c.transaction(success=[txn.put("{deaf}/k", "", lease=token)]),
             lambda token: c.join_group("{deaf}", "k", lease=token),
         ):
-            with mock.patch.object(_connection.Link, "tell_taken"), conclave.Client() as deaf:
+            with mock.patch.object(_grants.Lease, "_on_notice"), conclave.Client() as deaf:
                 token = deaf.lock("{deaf}", ttl=600).acquire()
                 c.force_release("{deaf}")
                 self.assertRaises(conclave.LockLost, write, token)

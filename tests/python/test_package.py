@@ -49,6 +49,7 @@ class Locks(unittest.TestCase):
             self.assertEqual(next(events).value, b"1")
             self.assertEqual(writer.wait(), 0)
             self.assertIn(" ttl=3.1s ", cluster.conclave("lease", "list"))
+            self.assertTrue(token.lease.id)  # otherwise the next lock would get the lease
         self.assertFalse(token.held)
         self.assertNotIn(" ttl=3.1s ", cluster.conclave("lease", "list"))
 

@@ -167,7 +167,7 @@ class Open(Promises, WithCluster):
         job = bytes(100_000)
         with self.connect() as producer:
             producer.put("job", job)
-        with mock.patch("conclave._connection.Link.while_answering", return_value=False):  # that time is over
+        with mock.patch("conclave._connection.Link.deadline", return_value=0):  # that time is over
             with self.connect() as worker:
                 self.assertEqual(worker.transaction([], [txn.get("job"), txn.delete("job")]).results[0].value, job)
             with self.connect() as other:

@@ -137,7 +137,7 @@ class Limits(unittest.TestCase):
 
     def test_the_timeout_counts_while_a_name_server_is_silent(self):
         answers = queue.Queue()
-        with mock.patch.object(_native, "handles_open", lambda *_: answers.get()):
+        with mock.patch.object(_native, "agent_open", lambda *_: answers.get()):
             self.assert_unavailable_within(20, lambda: conclave.Client(timeout=0.05).get("a"))
         answers.put(13)
 

@@ -147,7 +147,7 @@ class BaseClient(Generic[TokenHold, LeaseHold]):
                 raise invalid('The policy "fifo" ignores priorities: use "priority" or "preempt".')
             data, number = encode_value(value), choice("policy", policy, get_args(Policy))
             campaign = {"policy": number, "priority": in_range("priority", priority, 0, 2**32 - 1)}
-            return Grant(link, [name], terms, kind=_native.LEADERSHIP, value=data, value_length=len(data), **campaign)
+            return Grant(link, [name], terms, kind=_native.LEADERSHIP, value=data, **campaign)
 
         hold: TokenHold = self._new_hold(create, wait)
         return hold

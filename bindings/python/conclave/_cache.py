@@ -9,15 +9,14 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import ctypes
 import functools
-import itertools
 import math
 import time
 import weakref
 from typing import AsyncIterator, Callable, NamedTuple
 
 from . import _native, _reading, _transactions, txn
+from ._calls import on_worker
 from ._connection import WAITS_MAX, Link
 from ._errors import Busy, Error, Unavailable, UnknownOutcome
 from ._grants import Terms, Token
@@ -26,10 +25,7 @@ from ._semaphore import Semaphore
 from ._values import Key, Value, deadline_of, encode_text, to_ms
 from ._worker import Task, until, worker
 
-OP_CACHE = 28
 CACHED_MAX = 2048  # keys. The library has room for many more locks
-# A task or green thread that only has hits would never let the others run. So it asks the worker now and then.
-is_time_to_yield = itertools.cycle([False] * 127 + [True]).__next__
 
 
 class Entry(NamedTuple):
@@ -106,7 +102,7 @@ async def _locked(
             grant.wait, grant.whole_wait = _left(wait, deadline), wait or 0
             yield await grant.begin()
         finally:
-            grant.end()
+            grant.drop()
 
 
 def _left(wait: float | None, deadline: float | None) -> float | None:
@@ -115,11 +111,8 @@ def _left(wait: float | None, deadline: float | None) -> float | None:
 
 async def _mark(link: Link, token: Token) -> None:
     grant = token._grant
-    request = _native.Request(
-        operation=OP_CACHE, name=grant.name, name_length=len(grant.name), lease=grant.number, version=int(token)
-    )
     try:
-        await link.request(_native.call, grant.group, ctypes.byref(request), reads=True)
+        await link.read(_native.OP_CACHE, grant.name, lease=grant.id, token=token)
     except (Unavailable, UnknownOutcome):
         raise Unavailable(link.explained("No answer came in time.", grant.group), "timeout") from None
     except Error as error:
@@ -131,14 +124,14 @@ async def _mark(link: Link, token: Token) -> None:
 async def _read(link: Link, name: str, wait: float | None, deadline: float | None, ttl: float) -> Outcome:
     entries = _Cache.of(link, name, ttl).entries
     async with _locked(link, name, _native.SHARED, wait, deadline, ttl) as token:
-        grant, lease, entry = token._grant, token._grant.number, entries.get(name)
+        grant, lease, entry = token._grant, token._grant.id, entries.get(name)
         if entry and (entry.lease, entry.token) == (lease, token):
             return entry.key, token.held
         await _mark(link, token)
         key = await _reading.get(link, name)
-        with contextlib.suppress(Error):
-            entries[name] = Entry(key, ttl, lease, int(token), link.kept_token(grant.group, grant.name, lease))
-            entries.move_to_end(name)
+        kept_token = functools.partial(_native.lock_kept, link.agent, grant.group, grant.name, lease)
+        entries[name] = Entry(key, ttl, lease, int(token), kept_token)
+        entries.move_to_end(name)
         if len(entries) > CACHED_MAX:
             entries.popitem(last=False)
         return key, token.held
@@ -186,6 +179,10 @@ async def put_cached(link: Link, name: str, value: Value | None, *, wait: float 
     """Empties all caches of a key, and writes it. The value None deletes it. Returns the revision."""
     action = txn.delete(name) if value is None else txn.put(name, value)
     deadline = deadline_of("wait", wait)
-    async with _permit(_Cache.of(link, name, ttl).writers.setdefault(name, Semaphore(1)), name, deadline):
-        async with _locked(link, name, _native.EXCLUSIVE, wait, deadline, ttl) as token:
-            return (await _transactions.commit(link, [token], [action])).revision
+
+    async def write() -> int:
+        async with _permit(_Cache.of(link, name, ttl).writers.setdefault(name, Semaphore(1)), name, deadline):
+            async with _locked(link, name, _native.EXCLUSIVE, wait, deadline, ttl) as token:
+                return (await _transactions.commit(link, [token], [action])).revision
+
+    return await on_worker(write)

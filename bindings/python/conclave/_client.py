@@ -14,8 +14,9 @@ from ._events import Events, Leaders, State, Stream
 from ._grants import Lease, Token
 from ._green import current_hub
 from ._hold import Hold
+from ._kept import is_time_to_yield
 from ._values import Event, Key, Leader, Name, Space, in_seconds
-from ._waiting import block
+from ._waiting import block, run
 from ._worker import T
 
 P = ParamSpec("P")
@@ -85,7 +86,7 @@ class Observer(_Iterator[State]):
 
 def _blocking(operation: Callable[Concatenate[Link, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Client, P], T]:
     def method(self: Client, /, *arguments: P.args, **options: P.kwargs) -> T:
-        return block(lambda: operation(self._connection.link(), *arguments, **options))
+        return run(lambda: operation(self._connection.link(), *arguments, **options))
 
     return documented_as(operation, method)
 
@@ -124,7 +125,7 @@ class Client(BaseClient[Hold[Token], Hold[Lease]]):
 
     def get_cached(self, /, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
         """Like get(), but needs no packet until a client calls put_cached(). `wait` and `ttl` are those of its lock."""
-        yields = _cache.is_time_to_yield() and current_hub()
+        yields = is_time_to_yield() and current_hub()
         if not yields and (entry := _cache.look_up(self._connection.present, name, wait, ttl)):
             return entry.key
         return block(lambda: _cache.get_cached(self._connection.link(), name, wait, ttl))

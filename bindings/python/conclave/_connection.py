@@ -1,30 +1,33 @@
-"""The handles of one cluster, and requests that coroutines of the worker can await."""
+"""The agent for one cluster, and the requests that operations await."""
 from __future__ import annotations
 
 import ctypes
 import functools
 import os
+import sys
 import time
-from typing import Any, Callable, Coroutine, Iterable, NamedTuple
+from typing import Any, Callable, Iterable, NamedTuple
 
 from . import _native
+from ._calls import Call, on_worker
 from ._errors import Error, InvalidArgument, Unanswered, Unavailable, UnknownOutcome, error_of, invalid
 from ._native import Answer
-from ._semaphore import Semaphore, Waits
-from ._values import in_range, to_ms
+from ._values import LeaseId, in_range, to_ms
 from ._watchdog import Watchdog
-from ._worker import Cancelled, Pending, T, Task, start_thread, until, worker
+from ._worker import Pending, T, Task, Work, start_thread, until, worker
 
 Endpoints = str | bytes | Iterable[str | bytes | tuple[str, int]]
 Path = str | bytes | os.PathLike[str]
 
 DEFAULT_ENDPOINTS = b"127.0.0.1:7100,127.0.0.1:7101,127.0.0.1:7102"
+# The limits of each group.
 LEASES_MAX = 8192  # each lock has its own, unless it is kept
 WAITS_MAX = 1024  # acquires that wait at the cluster; more of them wait in a queue
 IN_FLIGHT_MAX = 512  # other operations; more of them wait in a queue
 # The library ends an operation after the timeout, and knows best why. It gets this much longer to say so.
 _REPORT_S = 0.25
 _ANSWER_S = 1.0  # after the time to wait, the cluster gets this long to answer
+_TRIM_S = 0.5
 _WATCH_ENDS = {
     "denied": "the client's credentials were revoked, or its roles do not allow it.",
     "timeout": "no majority of this cluster has answered in time. Watch again when it does.",
@@ -67,8 +70,18 @@ class Settings(NamedTuple):
         return Settings(nodes, to_ms("timeout", timeout, 0.001), path, in_range("cluster", cluster, 0), accept_open)
 
 
-class Operation(Pending[Answer]):
-    context = 0  # of its callback
+_pooling: set[Link] = set()  # the open links that have had a lock
+
+
+def lease_id(number: int, group: int) -> LeaseId:
+    """For each lease that the program sees. If a lock of this process has it, no later lock gets it."""
+    for link in tuple(_pooling):
+        _native.separate(link.agent, group, number)
+    return LeaseId(number, group)
+
+
+def _closed() -> Error:
+    return Error("The client is closed.", "closed")
 
 
 def _refusal(answer: Answer) -> Error:
@@ -88,15 +101,18 @@ class Connection:
         self._settings = settings
         self.present: Link | None = None  # it may belong to the parent process
         self.closed = False
+        self._links: dict[tuple[int, Link | None], Link] = {}  # by their process and their predecessor
         self._alive_in: set[int] = set()
 
     def link(self) -> Link:
-        if self.closed:
-            raise Error("The client is closed.", "closed")
-        if self.present is None or self.present.process != worker.process:
-            self.present = Link(self._settings, self._alive_in)
-            worker.when_collected(self, self.present.close)
-        return self.present
+        link, process = self.present, os.getpid()
+        if not self.closed and (link is None or link.process != process):
+            fresh = Link(self._settings, self._alive_in)
+            worker.when_collected(self, fresh.close)
+            link = self.present = self._links.setdefault((process, link), fresh)  # threads may race
+        if self.closed or link is None:
+            raise _closed()
+        return link
 
     def alive(self) -> None:
         """For the program's threads."""
@@ -122,35 +138,35 @@ class Connection:
 
 
 class Link:
-    """The handles of all groups. It opens them when they are first needed."""
+    """The agent of one process. It opens when it is first needed, and only the worker opens and closes it."""
 
     def __init__(self, settings: Settings, alive_in: set[int]) -> None:
-        self.process = worker.process
+        self.process = os.getpid()
         self.timeout = settings.timeout_ms / 1000
         self.groups = 0  # 0: not open
-        self.grants: dict[tuple[int, int], Callable[[Answer], None]] = {}  # who gets the notices of each one
+        self.agent = ctypes.c_void_p()  # it stays valid after the close, for as long as this object exists
         self.leaving: dict[str, Pending[None]] = {}  # members that are giving up a double barrier, by their key
         self.on_close: set[Callable[[], None]] = set()
-        self.keepers: dict[object, Any] = {}  # _kept.py
+        self.kept: set[Any] = set()  # _kept.py
         self.cache: Any = None  # _cache.py
-        self.waits = Waits(WAITS_MAX, self.timeout)
-        self.endings = Semaphore(WAITS_MAX // 2)  # of locks and leases, so that they never wait behind other work
-        self._settings = settings
-        self._handles = ctypes.c_void_p()
-        self.watchdog = Watchdog(self._handles, settings.watchdog_ms, alive_in) if settings.watchdog_ms else None
+        self.watchdog: Watchdog | None = None
+        self._settings, self._alive_in = settings, alive_in
         self._opening: Pending[tuple[int, str]] | None = None
-        self.context = 0  # of the notices that a grant is taken, or wanted (status 0)
-        self._closed = False
-        self._in_flight = Semaphore(IN_FLIGHT_MAX)
-        self._answered = 0.0  # when the cluster last did
+        self._closed = self._pools = False
+        self._trim_timer = 0
 
     # Opening and closing.
 
     async def connect(self) -> float | None:
         """Waits for at most the timeout, even if a name server is silent. Returns when it began, if it had to wait."""
-        began = None
+        if self.groups:
+            return None
+        began = time.monotonic()
+        await on_worker(functools.partial(self._connect, began))
+        return began
+
+    async def _connect(self, began: float) -> None:
         if not self.groups and not self._closed:
-            began = time.monotonic()
             opening = self._opening or self._begin_opening()
             if not await until(opening, began + self.timeout + _REPORT_S):
                 raise Unavailable(self._cannot_connect("No node or name server has answered in time."), "timeout")
@@ -158,42 +174,40 @@ class Link:
             if status != 0:
                 raise error_of(status, self._cannot_connect(sentence))
         self._check_open()
-        return began
 
     def _cannot_connect(self, sentence: str) -> str:
         return f"Cannot connect to {os.fsdecode(self._settings.endpoints)}. {sentence}"
 
     def _begin_opening(self) -> Pending[tuple[int, str]]:
-        self.context = self.context or worker.register(self.tell_taken)
         options = _native.Options(
-            operations=2 * WAITS_MAX + WAITS_MAX // 2 + IN_FLIGHT_MAX,  # also for leases that nobody waits to close
-            leases=LEASES_MAX,
+            operations=IN_FLIGHT_MAX,
+            waits=WAITS_MAX,
             locks=LEASES_MAX + LEASES_MAX // 2,
-            watches=1024,
-            background=True,
             **{name: value for name, value in self._settings._asdict().items() if hasattr(_native.Options, name)},
         )
-        worker.at_stop.add(self._close_handles)
-        start_thread(self._open, (options,))
+        worker.at_stop.add(self._close_agent)
+        start_thread(self._open, (options, os.fsencode(os.path.basename(sys.argv[0] if sys.argv else ""))))
         worker.awaited_threads.add(self)
         self._opening = Pending()
         return self._opening
 
-    def _open(self, options: _native.Options) -> None:
+    def _open(self, options: _native.Options, program: bytes) -> None:
         """Runs on a thread of its own, because the library waits for the cluster."""
-        handles, sentence = ctypes.c_void_p(), ctypes.create_string_buffer(_native.ERROR_BYTES)
-        status = _native.handles_open(ctypes.byref(options), ctypes.byref(handles), sentence)
-        worker.post(functools.partial(self._opened, handles, status, sentence.value.decode(errors="replace")))
+        agent, sentence = ctypes.c_void_p(), ctypes.create_string_buffer(_native.ERROR_BYTES)
+        status = _native.agent_open(options, _native.queue_of_all, program, ctypes.byref(agent), sentence)
+        worker.post(functools.partial(self._opened, agent, status, sentence.value.decode(errors="replace")))
 
-    def _opened(self, handles: ctypes.c_void_p, status: int, sentence: str) -> None:
+    def _opened(self, agent: ctypes.c_void_p, status: int, sentence: str) -> None:
         worker.awaited_threads.discard(self)
+        if status == 0 and not self.agent:
+            self.agent = agent
+            worker.when_collected(agent, functools.partial(_native.agent_free, agent.value))
         if self._closed:
-            _native.handles_close(ctypes.byref(handles))
+            self._close_agent()
         elif status == 0:
-            self._handles.value, self.groups = handles.value, _native.handles_count(handles)
-            _native.use_queue(_native.handles_at(handles, 0), _native.queue_of_all)
-            if self.watchdog:
-                self.watchdog.start()
+            if self._settings.watchdog_ms and not self.watchdog:
+                self.watchdog = Watchdog(agent, self._settings.watchdog_ms, self._alive_in)
+            self.groups = _native.groups(agent)
         self._end_opening(status, sentence)
 
     def _end_opening(self, status: int, sentence: str) -> None:
@@ -201,16 +215,15 @@ class Link:
         if opening:
             opening.resolve((status, sentence))
 
-    def _close_handles(self) -> None:
+    def _close_agent(self) -> None:
         self._closed, self.groups, self.cache = True, 0, None
-        _native.handles_close(ctypes.byref(self._handles))
-        worker.at_stop.discard(self._close_handles)
+        if self.agent:
+            _native.agent_close(self.agent)
+        worker.at_stop.discard(self._close_agent)
 
     def close(self) -> None:
-        for keeper in list(self.keepers.values()):
-            keeper.close_if_unused()
-        self._close_handles()
-        worker.unregister(self.context)
+        self._close_agent()
+        self._trim()
         if self.watchdog:
             self.watchdog.stop()
         self._end_opening(0, "")
@@ -218,12 +231,30 @@ class Link:
             tell()
 
     def _check_open(self) -> None:
-        if not self.groups or self.process != os.getpid():
-            raise Error("The client is closed.", "closed")
+        if not self.groups:
+            raise _closed()
 
-    def tell_taken(self, answer: Answer) -> None:
-        if tell := self.grants.get(answer.grant):
-            tell(answer)
+    # The agent's pool of leases.
+
+    def use_pool(self) -> None:
+        """Call it before each acquire, when the link is connected."""
+        if not self._pools:
+            _pooling.add(self)
+            worker.post(self._trim)
+            self._pools = True
+
+    def _trim(self) -> None:
+        worker.stop_timer(self._trim_timer)
+        if self._closed:
+            _pooling.discard(self)
+            worker.at_exit.discard(self._revoke_idle)
+        else:
+            worker.at_exit.add(self._revoke_idle)
+            _native.trim(self.agent)
+            self._trim_timer = worker.start_timer(time.monotonic() + _TRIM_S, self._trim)
+
+    def _revoke_idle(self) -> None:
+        _native.revoke_idle(self.agent)
 
     # Groups.
 
@@ -247,144 +278,105 @@ class Link:
             )
         return group
 
-    # Calls of the library.
-
-    def remaining_ms(self, group: int, lease: int) -> int:
-        """Any thread may ask."""
-        ours = self.process == os.getpid()
-        return int(_native.lease_remaining_ms(ctypes.byref(self._handles), group, lease)) if ours else 0
-
-    def kept_token(self, group: int, name: bytes, lease: int) -> Callable[[], int]:
-        """conclave_lock_kept() for this lock. Any thread may call the result."""
-        return functools.partial(_native.lock_kept, ctypes.byref(self._handles), group, name, lease)
-
-    def call(self, function: Any, group: int, *arguments: Any) -> Any:
-        """Calls the library with the handle of a group."""
-        self._check_open()
-        return function(_native.handles_at(self._handles, group), *arguments)
+    # Errors.
 
     def explained(self, sentence: str, group: int) -> str:
-        problem = self.call(_native.problem, group) if self.groups else None
-        return f"{sentence} {problem.decode()}" if problem else sentence
+        problem = ctypes.create_string_buffer(_native.MESSAGE_BYTES)
+        if self.groups:
+            _native.problem(self.agent, group, problem)
+        return f"{sentence} {problem.value.decode(errors='replace')}" if problem.value else sentence
+
+    def unanswered(self, wait: float | None, status: str = "timeout", group: int = 0) -> Error:
+        sentence = f"The cluster has not answered within wait={wait}."
+        if not self.groups:
+            return Unavailable(self._cannot_connect(sentence), status)
+        return Unanswered(self.explained(sentence, group), status)
 
     def watch_error(self, status: int, group: int) -> Error:
         error = error_of(status)
         cause = _WATCH_ENDS.get(error.status)
         return error_of(status, self.explained(f"The watch has ended: {cause}", group)) if cause else error
 
-    def start(self, function: Any, group: int, *arguments: Any) -> Operation:
-        """Calls a function of the library that ends in _start. Statuses other than OK become exceptions."""
-        pending = Operation()
-
-        def finish(answer: Answer) -> None:
-            worker.unregister(context)
-            if answer.read_at:
-                self._answered = time.monotonic()
-            if answer.status != 0:
-                pending.fail(_refusal(answer))
-            else:
-                pending.resolve(answer._replace(group=group) if group else answer)
-
-        context = pending.context = worker.register(finish)
-        try:
-            status = self.call(function, group, *arguments, _native.ON_DONE, context)
-        except BaseException:
-            worker.unregister(context)
-            raise
-        if status != 0:
-            finish(Answer([], status=status))
-        return pending
-
-    async def obtain(self, function: Any, group: int, *arguments: Any) -> Answer:
-        """Waits for a lease or a grant. After a cancellation, the library ends what the operation still gets."""
-        operation = self.start(function, group, *arguments)
-        try:
-            return await operation
-        except Cancelled:
-            self._abandon(group, operation)
-            raise
-
-    def _abandon(self, group: int, operation: Operation) -> None:
-        worker.unregister(operation.context)
-        if self.groups:
-            self.call(_native.abandon, group, operation.context)
-        operation.fail(Cancelled())
-
     # Requests.
 
-    async def while_answering(self, pending: Pending[Any], began: float) -> bool:
-        """Waits for an outcome. False: the timeout is over, and the cluster has answered nothing for as long."""
-        while not pending.done:
-            deadline = max(began, self._answered) + self.timeout + _REPORT_S
-            if time.monotonic() >= deadline:
-                return False
-            await until(pending, deadline)
-        return True
+    def call(self, operation: int, group: int, name: bytes = b"", value: bytes = b"", **fields: Any) -> Call:
+        """fields: of _native.Call. The link is connected."""
+        if operation > _native.OP:
+            operation, fields["kind"] = _native.REQUEST, operation - _native.OP
+        texts = 0, operation, fields.pop("flags", 0), 0, None, name, len(name), value, len(value)
+        return Call(self.agent, _native.Call(*texts, group=group, **fields))
+
+    def deadline(self, began: float | None) -> float | None:
+        """For a request that has had to connect first, so that the library's own timeout would end too late."""
+        return None if began is None else began + self.timeout + _REPORT_S
+
+    def checked(self, call: Call, answer: Answer | None, reads: bool = False) -> Answer:
+        """Statuses other than OK become exceptions, and so does the end of the call's deadline."""
+        if answer and not answer.status:
+            return answer
+        if answer:
+            raise _closed() if call.refused and answer.status == _native.CLOSED else _refusal(answer)
+        if reads:
+            raise Unavailable(self.explained("No answer came in time.", call.fields.group), "timeout")
+        sentence = "No answer came in time: the change may still happen."
+        raise UnknownOutcome(self.explained(sentence, call.fields.group), "unknown")
 
     async def request(
         self,
-        function: Any,
+        operation: int,
         where: bytes | int,
-        *arguments: Any,
+        *texts: bytes,
         reads: bool = False,
         takes: bool = False,
         began: float | None = None,
+        **fields: Any,
     ) -> Answer:
-        """One request, for the group with this name or number. It waits while too many others are open.
+        """One request, for the group with this name or number. texts, fields: as for call().
 
-        began: what an earlier connect() of the same call has returned. All waits count towards the timeout.
+        began: what an earlier connect() of the same call has returned. That wait counts towards the timeout.
         takes: giving up could lose a value that it has removed, so only the library decides when it ends.
         """
-        began = await self.connect() or began
-        group = where if isinstance(where, int) else self.group_of(where)
-        permit = self._in_flight.take()
-        try:
-            if not permit.done and not await self.while_answering(permit, began := began or time.monotonic()):
-                raise Unavailable(self.explained("No answer came in time; nothing was changed.", 0), "timeout")
-            pending = self.start(function, group, *arguments)
-        except BaseException:
-            self._in_flight.leave(permit)
-            raise
-        pending.then(functools.partial(self._in_flight.leave, permit))
-        try:
-            if began is None or takes or await self.while_answering(pending, began):
-                return await pending
-        finally:
-            # The library would send a change again, perhaps after a later one. A downgrade must arrive.
-            if not pending.done and not reads and function is not _native.downgrade:
-                self._abandon(group, pending)
-        if reads:
-            raise Unavailable(self.explained("No answer came in time.", group), "timeout")
-        raise UnknownOutcome(self.explained("No answer came in time: the change may still happen.", group), "unknown")
+        if not self.groups:
+            began = await self.connect() or began
+        call = self.call(operation, where if isinstance(where, int) else self.group_of(where), *texts, **fields)
+        if began and not takes:
+            call.deadline = self.deadline(began)
+        return self.checked(call, await call, reads)
 
-    async def read(self, function: Any, name: bytes, *arguments: Any) -> Answer:
-        return await self.request(function, name, name, *arguments, reads=True)
+    async def read(self, operation: int, name: bytes, **fields: Any) -> Answer:
+        return await self.request(operation, name, name, reads=True, **fields)
 
-    async def change(self, function: Any, name: bytes, *arguments: Any) -> Answer:
-        return await self.request(function, name, name, *arguments)
+    async def change(self, operation: int, name: bytes, value: bytes = b"", **fields: Any) -> Answer:
+        return await self.request(operation, name, name, value, **fields)
 
-    async def within(self, wait: float | None, work: Callable[[], Coroutine[Any, Any, T]], whole: float = 0) -> T:
-        """Runs a coroutine that waits for `wait` seconds, and cancels it if a silent cluster keeps it longer.
+    # Calls with `wait`.
+
+    def deadline_of_wait(self, wait: float | None) -> float | None:
+        """When a call that begins now gives up on a silent cluster."""
+        if wait is None:
+            return None
+        request = self.timeout + _REPORT_S
+        return time.monotonic() + (wait + min(request, _ANSWER_S) if wait else request)
+
+    async def within(self, wait: float | None, work: Work[T], whole: float = 0) -> T:
+        """Runs a coroutine on the worker that waits for `wait` seconds. A silent cluster can't keep it much longer.
 
         whole: the time that the program has passed, if `wait` is only the rest of it.
         """
-        if wait is None:
-            return await work()
-        limit = wait + min(self.timeout + _REPORT_S, _ANSWER_S) if wait else self.timeout + _REPORT_S
-        deadline, task = time.monotonic() + limit, Task(work).start()
-        sentence = f"The cluster has not answered within wait={whole or wait}."
+        return await on_worker(work if wait is None else functools.partial(self._within, wait, work, whole or wait))
+
+    async def _within(self, wait: float, work: Work[T], whole: float) -> T:
+        deadline, task = self.deadline_of_wait(wait), Task(work).start()
         try:
             if await until(task, deadline):
                 return task.result()
         except UnknownOutcome as error:
             if error.status != "unknown":
                 raise
-            raise Unanswered(self.explained(sentence, 0), error.status) from None
+            raise self.unanswered(whole, error.status) from None
         finally:
             task.cancel()
-        if not self.groups:
-            raise Unavailable(self._cannot_connect(sentence), "timeout")
-        raise Unanswered(self.explained(sentence, 0), "timeout")
+        raise self.unanswered(whole)
 
 
 async def counters(link: Link) -> dict[str, int]:
@@ -392,5 +384,5 @@ async def counters(link: Link) -> dict[str, int]:
     await link.connect()
     found: dict[str, int] = {}
     while name := _native.counter_name(index := len(found)):
-        found[name.decode()] = sum(link.call(_native.counter, group, index) for group in range(link.groups))
+        found[name.decode()] = _native.counter(link.agent, index)
     return found

@@ -67,20 +67,11 @@ class Compacted(Error):
     """The cluster no longer has the events that a watch needs. Read the state and watch again."""
 
 
-_NAMES: dict[type[Error], str] = {
-    InvalidArgument: "bad_request too_large other_group",
-    Busy: "would_block wait_timeout",
-    LockLost: "no_lease lease_expired not_holder stale_token preempted forced",
-    Unavailable: "timeout not_leader busy",
-    UnknownOutcome: "unknown closed stale_sequence",
-    Conflict: "conflict",
-    NotFound: "not_found",
-    Mismatch: "mismatch",
-    Full: "full limit",
-    Compacted: "compacted",
-    Denied: "denied unauthenticated",
+# By enum conclave_failure. A change that was open at the client's close may have happened.
+_KINDS: dict[int, type[Error]] = {
+    **dict(enumerate((InvalidArgument, Busy, LockLost, Unavailable, UnknownOutcome, Conflict), 1)),
+    **dict(enumerate((NotFound, Mismatch, Full, Compacted, Denied, UnknownOutcome), 7)),
 }
-_KINDS = {name: kind for kind, names in _NAMES.items() for name in names.split()}
 
 # Where the library's sentence speaks of handles, or of options that only C has.
 _SENTENCES = {
@@ -97,7 +88,8 @@ _SENTENCES = {
 
 def error_of(status: int, sentence: str = "") -> Error:
     name = _native.status_name(status).decode()
-    return _KINDS.get(name, Error)(sentence or _SENTENCES.get(name) or _native.status_sentence(status).decode(), name)
+    kind = _KINDS.get(_native.failure_of(status), Error)
+    return kind(sentence or _SENTENCES.get(name) or _native.status_sentence(status).decode(), name)
 
 
 def invalid(sentence: str) -> InvalidArgument:

@@ -2,31 +2,29 @@
 from __future__ import annotations
 
 import collections
-import contextlib
-import ctypes
 import functools
 import os
 from typing import Callable, Generic, NamedTuple, get_args
 
 from . import _native, _reading
 from ._claims import leader_of
-from ._connection import Link
-from ._errors import Compacted, Error, NotFound, Unavailable, error_of, invalid
+from ._connection import Link, lease_id
+from ._errors import Error, Unavailable, invalid
 from ._native import Answer
-from ._values import VALUE_BYTES_MAX, Event, Leader, LeaseId, Name, Space
+from ._values import VALUE_BYTES_MAX, Event, Leader, Name, Space
 from ._values import choice, decode_text, encode_name, encode_text, in_range
 from ._worker import Pending, T, Task, until, worker
 
 # With this many unread events, the watch pauses until they are read. So a slow reader needs little memory.
 UNREAD_MAX = 10000
 UNREAD_BYTES_MAX = 64 << 20  # the same for the values since the reader was last up to date
+_UNREPORTED_BYTES_MAX = 64 << 10  # see conclave_agent_read()
 
 
 class Subscription:
-    """One watch of the library. `receive` gets its events, and its end, which has a status.
+    """One watch of the agent. `receive` gets its events, and its end, which has a status."""
 
-    values: the events of keys have their large values.
-    """
+    held_back = False  # the reader lags, so the agent may pause the watch until resume()
 
     def __init__(
         self,
@@ -34,35 +32,39 @@ class Subscription:
         space: Space,
         name: bytes,
         prefix: bool,
-        start: int,
         receive: Callable[[Answer], None],
-        values: bool = False,
+        operation: int = _native.WATCH,
+        start: int = 0,
+        require_quorum: bool = False,
     ) -> None:
         self.group = link.group_of_prefix(name) if prefix else link.group_of(name)
-        self._link, self._id, self._context = link, ctypes.c_uint64(), worker.register(receive)
-        common = {"on_event": _native.ON_EVENT, "on_end": _native.ON_END, "context": self._context}
-        options: _native.Sized
-        if space != "key":
-            options = _native.WatchOptions(space=get_args(Space).index(space), name=name, **common)
-        else:
-            flags = 0 if values else _native.NO_LARGE
-            options = _native.KeysWatchOptions(name=name, name_length=len(name), flags=flags, **common)
-        options.prefix, options.start = prefix, start
-        function = _native.keys_watch if space == "key" else _native.watch_open
-        if status := link.call(function, self.group, ctypes.byref(options), ctypes.byref(self._id)):
-            worker.unregister(self._context)
-            raise error_of(status)
+        self._receive, self._unreported = receive, 0
+        flags = (_native.PREFIX if prefix else 0) | (_native.REQUIRE_QUORUM if require_quorum else 0)
+        number = get_args(Space).index(space)
+        call = self._call = link.call(operation, self.group, name, flags=flags, space=number, revision=start)
+        call.on_notice = self._on_notice
+        call.start()
+        if call.refused:
+            call.close()
+            link.checked(call, call.answer)
 
-    def require_quorum(self) -> None:
-        self._link.call(_native.watch_require_quorum, self.group, self._id.value)
+    def _on_notice(self, answer: Answer) -> None:
+        self._unreported += answer.total
+        if self._unreported >= _UNREPORTED_BYTES_MAX and not self.held_back:
+            self.resume()
+        self._receive(answer)  # last, because the worker may repeat this call
+
+    def resume(self) -> None:
+        _native.read(self._call.agent, self._call.fields.started, self._unreported)
+        self._unreported, self.held_back = 0, False
 
     def close(self) -> None:
-        worker.unregister(self._context)
-        with contextlib.suppress(Error):
-            self._link.call(_native.watch_close, self.group, self._id.value)
+        self._call.close()
 
 
 class Stream(Generic[T]):
+    _operation = _native.WATCH
+
     def __init__(self, link: Callable[[], Link], space: Space, name: bytes, prefix: bool, require_quorum: bool) -> None:
         self.closed = False
         self._requires_quorum = require_quorum
@@ -114,6 +116,8 @@ class Stream(Generic[T]):
                 raise self._error
             if self._paused_at:
                 self._subscribe(self._paused_at)
+            elif self._subscription and self._subscription.held_back:
+                self._subscription.resume()
             if not await until(self._changed, deadline):
                 return False
         return True
@@ -129,14 +133,10 @@ class Stream(Generic[T]):
 
     def _subscribe(self, start: int) -> None:
         self._link = self._get_link()
-        self._subscription = Subscription(self._link, self._space, self._name, self._prefix, start, self._receive, True)
+        watched = self._link, self._space, self._name, self._prefix
+        self._subscription = Subscription(*watched, self._receive, self._operation, start, self._requires_quorum)
         self._group, self._paused_at = self._subscription.group, 0
         self._link.on_close.add(self._close)
-        if self._checks_quorum():
-            self._subscription.require_quorum()
-
-    def _checks_quorum(self) -> bool:
-        return self._requires_quorum
 
     def _unsubscribe(self) -> None:
         subscription, self._subscription = self._subscription, None
@@ -150,13 +150,13 @@ class Stream(Generic[T]):
         if answer.status != 0:
             self._unsubscribe()
             self._on_end(self._link.watch_error(answer.status, self._group))
-        elif full and answer.revision != self._newest:
+        elif full and answer.revision != self._newest:  # the states of an observer have none
             self._unsubscribe()
             has_parts = len(answer.value) > VALUE_BYTES_MAX and self._newest  # they come before its revision
             self._paused_at = self._newest + 1 if has_parts else answer.revision
         else:
             self._newest = answer.revision
-            self._on_event(answer._replace(group=self._group))
+            self._on_event(answer)
 
     def _wake(self) -> None:
         self._changed.resolve(None)
@@ -218,7 +218,7 @@ class Events(Stream[Event]):
             _what(answer.detail), decode_text(answer.name), answer.value, answer.revision, answer.version, answer.token
         )
         if answer.lease:
-            event.lease = LeaseId(answer.lease, answer.group)
+            event.lease = lease_id(answer.lease, answer.group)
         self._unread.append(event)
 
 
@@ -234,68 +234,30 @@ class State(NamedTuple):
     known: bool = True
 
 
-_NOT_KNOWN = State(None, False)
-
-
 class Leaders(Stream[State]):
-    """Reads the leader, and watches the election from there. After a gap or a silence it reads again."""
+    _operation = _native.OBSERVE
 
     def __init__(self, link: Callable[[], Link], name: str, require_quorum: bool) -> None:
         super().__init__(link, "election", encode_text(name), False, require_quorum)
-        self._state: State | None = None  # the last one that was reported
+        self._first: Pending[None] = Pending()
 
     async def _open(self) -> None:
-        while True:
-            try:
-                answer = await self._get_link().read(_native.leader, self._name)
-                leader, revision = leader_of(answer), answer.read_at
-            except NotFound as error:
-                leader, revision = None, error._answer.read_at
-            except Unavailable:
-                if self._state is None or self._requires_quorum:
-                    raise
-                self._report_silence()
-                continue
-            self._unsubscribe()
-            if self._state != State(leader):
-                self._report(State(leader))
-            self._subscribe(revision + 1)
-            return
-
-    def _open_again(self) -> None:
-        self._opening = Task(self._open)
-        self._opening.then(self._wake)
-        self._opening.start()
-
-    def _checks_quorum(self) -> bool:
-        return self._state != _NOT_KNOWN
-
-    def _report(self, state: State) -> None:
-        self._wake()
-        self._unread.append(state)
-        self._state = state
-
-    def _report_silence(self) -> None:
-        """The new watch reports nothing, but it ends if the nodes now belong to another cluster."""
-        if self._state != _NOT_KNOWN:
-            self._report(_NOT_KNOWN)
-            self._subscribe(0)
+        """It is open when it knows the present leader."""
+        await self._get_link().connect()
+        self._subscribe(0)
+        await self._first
 
     def _on_event(self, answer: Answer) -> None:
-        if self._state == _NOT_KNOWN:
+        state = State(leader_of(answer) if answer.token else None, _what(answer.detail) != "leader_unknown")
+        if not state.known and not self._first.done:
+            self._on_end(Unavailable(self._link.explained("No answer came in time.", self._group), "timeout"))
+            self._unsubscribe()
             return
-        if _what(answer.detail) in ("granted", "proclaimed"):
-            self._report(State(leader_of(answer)))
-        elif self._state and (leader := self._state.leader) and leader.token == answer.token:
-            self._report(State(None))  # with another token, the new leader's event came first
+        self._first.resolve(None)
+        if self._subscription:
+            self._subscription.held_back = len(self._unread) >= UNREAD_MAX
+        self._unread.append(state)
 
     def _on_end(self, error: Error) -> None:
-        is_reading = self._state == _NOT_KNOWN
-        if isinstance(error, Compacted):
-            if not is_reading:
-                self._open_again()
-        elif isinstance(error, Unavailable) and not self._requires_quorum and not is_reading:
-            self._report_silence()
-            self._open_again()
-        else:
-            super()._on_end(error)
+        self._first.fail(error)
+        super()._on_end(error)

@@ -1,33 +1,32 @@
 """Leases that the library renews, and the locks and leaderships under them.
 
-Methods that are not part of the manual run on the worker, unless they say otherwise.
+The agent has their state. Any thread may call these methods, unless they say otherwise. No mutex protects them, so
+each step can be repeated, and whoever ends a lease sets `_ending` first.
 """
 from __future__ import annotations
 
 import asyncio
 import contextlib
-import ctypes
 import functools
+import math
 import os
-import sys
 import time
-from typing import Any, Awaitable, Callable, Iterator, NamedTuple, Sequence
+from typing import Any, Callable, Iterator, NamedTuple, Sequence
 
 from . import _native
-from ._connection import Link
-from ._errors import Busy, Conflict, Error, Full, InvalidArgument, LockLost, Unavailable, UnknownOutcome
+from ._calls import Call
+from ._connection import Link, lease_id
+from ._errors import Busy, Conflict, Error, Full, InvalidArgument, LockLost, Unanswered, Unavailable, UnknownOutcome
 from ._errors import error_of, invalid
 from ._native import Answer
 from ._values import LeaseId, deadline_of, decode_text, encode_text, in_range, is_over, to_ms
 from ._waiting import Origin, block, suspend
 from ._watchdog import Loop
-from ._worker import NO_MEMORY, RETRY_S, Pending, Task, until, worker
+from ._worker import NO_MEMORY, RETRY_S, Pending, until, worker
 
 OnLost = Callable[[LockLost], Any]
 OnWanted = Callable[["Token"], Any]
 _EXPIRED = LockLost("Its lease has ended, or could not be renewed in time.", "lease_expired")
-_BUSY = ("would_block", "wait_timeout")
-_PASSING = ("timeout", "unknown", "lease_expired", "no_lease")  # an acquire outlasts these
 
 
 class Terms(NamedTuple):
@@ -39,59 +38,67 @@ class Terms(NamedTuple):
     note: str = ""
     on_lost: OnLost | None = None
 
-    def options(self) -> _native.LeaseOptions:
+    def fields(self) -> dict[str, Any]:
+        """Of _native.Call."""
         if self.on_lost is not None and not callable(self.on_lost):
             raise TypeError(f"on_lost must be a function, not {type(self.on_lost).__name__}.")
-        return _native.LeaseOptions(
-            ttl_ms=(ttl_ms := to_ms("ttl", self.ttl, 0.01)),
-            delay_ms=to_ms("delay", self.delay, 0, 60),
-            margin_ms=0 if self.margin is None else min(to_ms("margin", self.margin, 0.001, self.ttl / 2), ttl_ms // 2),
-            on_lost=_native.ON_LEASE_LOST,
-            note=encode_text(self.note, "note", 0),
-            program=os.fsencode(os.path.basename(sys.argv[0] if sys.argv else "")) or None,
-        )
+        fields: dict[str, Any] = {"ttl_ms": (ttl_ms := to_ms("ttl", self.ttl, 0.01))}
+        if self.delay != 0:
+            fields["delay_ms"] = to_ms("delay", self.delay, 0, 60)
+        if self.margin is not None:
+            fields["margin_ms"] = min(to_ms("margin", self.margin, 0.001, self.ttl / 2), ttl_ms // 2)
+        if self.note != "":
+            fields.update(note=(note := encode_text(self.note, "note", 0)), note_length=len(note))
+        return fields
+
+
+def loss_of(status: int) -> LockLost:
+    if status == _native.CLOSED:
+        return LockLost("The client is closed.", "closed")
+    error = error_of(status)
+    return error if isinstance(error, LockLost) and status != _native.LEASE_EXPIRED else _EXPIRED
 
 
 class Lease:
     """A lease that the library renews. It belongs to the group of `name`."""
 
+    group = 0
     finished = False  # the program has left its block without an exception
     loop: Loop | None = None  # where the program's block runs. None: in a thread of the system
-    _asks_to_end = True  # its end needs the cluster's answer
+    backstop = 0  # the worker's number for a drop() that is planned
+    _link: Link
+    _call: Call | None = None
+    _number = 0
+    _lost: tuple[bytes, LockLost] | None = None  # the name, and the reason
+    _over: Pending[None] | None = None  # it is lost or given back. Only the worker creates and resolves it
+    _ending = _dropped = _has_keys = _detached = False
 
     def __init__(self, link: Callable[[], Link], name: str, terms: Terms, adopt: int | None = None) -> None:
         """Runs in the thread of the program."""
         self.name = encode_text(name)
-        self.number = self.group = 0
+        self.names = [self.name]
         self._get_link, self._adopted = link, adopt
-        self._options = terms.options()
+        self._fields = terms.fields()
         self._on_lost = [terms.on_lost] if terms.on_lost else []  # for Origin.call()
         self._origin = Origin() if terms.on_lost else None
         self._process = os.getpid()
-        self._link: Link
-        self._beginning: Task[Any] | None = None
-        self._ending: Task[bool] | None = None
-        self._over: Pending[None] = Pending()  # it is lost or given back
-        self._lost: Error | None = None
-        self._lost_name = self.name
-        self._in_use = self._has_keys = self._detached = False
 
     # For the program.
 
     @property
     def id(self) -> LeaseId:
-        return LeaseId(self.number, self.group)
+        """Once you have read it, the lease of a lock ends with that lock, and serves no later one."""
+        return LeaseId(self._separate(), self.group)
 
     @property
     def remaining(self) -> float:
         """For how long it is certainly still ours, even if no renewal succeeds. 0: it is lost or has ended."""
-        number = self.number
-        return self._link.remaining_ms(self.group, number) / 1000 if number and not self._lost else 0.0
+        return 0.0 if self._lost else self._ask(_native.remaining_ms) / 1000
 
     @property
     def alive(self) -> bool:
         """False once the lease is lost, or the program has ended it."""
-        return self._ending is None and self.remaining > 0
+        return not self._ending and self.remaining > 0
 
     @property
     def is_inherited(self) -> bool:
@@ -104,8 +111,8 @@ class Lease:
             raise self.loss()
 
     def loss(self) -> LockLost:
-        error = self._lost if isinstance(self._lost, LockLost) else _EXPIRED
-        return LockLost(f"'{decode_text(self._lost_name)}' was lost. {error}", error.status)
+        name, error = self._cause()
+        return LockLost(f"'{decode_text(name)}' was lost. {error}", error.status)
 
     async def lost(self) -> LockLost | None:
         """Waits until it is no longer ours, and returns the reason. None: the program has ended it."""
@@ -131,160 +138,153 @@ class Lease:
     def note_keys(self) -> None:
         self._has_keys = True
 
+    # The agent's item.
+
+    def _ask(self, function: Callable[..., int]) -> int:
+        return function(call.agent, call.fields.started) if (call := self._call) else 0
+
+    def _separate(self) -> int:
+        """Returns its number, and keeps later locks from getting this lease. 0: it has ended unseen."""
+        if not self._number and (number := self._ask(_native.lease)):
+            self._number = number
+        return self._number
+
+    def _end_item(self) -> int:
+        if not (call := self._call):
+            return _native.NOT_HOLDER
+        call.detaches |= self._detached
+        return call.close()
+
     # Losses.
 
+    def _cause(self) -> tuple[bytes, LockLost]:
+        """The agent is asked first, because it forgets the cause once `_lost` has it."""
+        index, status = self._ask(_native.lost_name), 0 if self.is_inherited else self._ask(_native.check)
+        return self._lost or (self.names[index], _EXPIRED if status in (0, _native.NOT_HOLDER) else loss_of(status))
+
+    def _await_end(self) -> Pending[None]:
+        """For the worker."""
+        over = self._over = self._over or Pending()
+        if self._dropped or self._lost:
+            over.resolve(None)
+        return over
+
     async def _wait_for_loss(self, end: float | None) -> LockLost | None:
-        if self.is_inherited:
+        if self.is_inherited or (not self.alive and not self._ending):  # the library's notice may be on its way
             return self.loss()
-        if self._in_use and self._ending is None and not self.alive:  # the library's notice is still on its way
-            return self.loss()
-        await until(self._over, end)
+        await until(self._await_end(), end)
         return self.loss() if self._lost else None
 
-    def _lose(self, error: Error) -> None:
-        self._lost = self._lost or error
-        if not self._in_use:
+    def _on_notice(self, answer: Answer) -> None:
+        self.taken(self.names[self._ask(_native.lost_name)], loss_of(answer.status))
+
+    def taken(self, name: bytes, error: LockLost) -> None:
+        """This name is lost. The item must end too, or the keys of its lease would stay for ever."""
+        if self._ending or self.is_inherited:
             return
-        if self._origin and self._ending is None and not self._over.done:
+        self._lost = self._lost or (name, error)
+        if worker.is_current():
+            self._tell_loss()
+        else:
+            worker.post(self._tell_loss)
+        if len(self.names) == 1:
+            self._end_item()
+
+    def _tell_loss(self) -> None:
+        if self._origin:
             self._origin.call(self._on_lost, self.loss())
-        self._over.resolve(None)
-
-    def _on_close(self) -> None:
-        self._lose(LockLost("The client is closed.", "closed"))
-        self._close()
-
-    # The lease itself.
-
-    async def _open(self) -> None:
-        link = self._link = self._get_link()
-        await link.connect()
-        self._lost, self.group = None, link.group_of(self.name)
-        self._options.context = worker.register(lambda answer: self._lose(error_of(answer.status)))
-        link.on_close.add(self._on_close)
-        adopted = () if self._adopted is None else (lease_for(link, self._adopted, self.name),)
-        function = _native.lease_adopt if adopted else _native.lease_open
-        while not self.number:
-            try:
-                self.number = (await link.obtain(function, self.group, *adopted, ctypes.byref(self._options))).lease
-            except Full:  # leases that only keep unused locks make room
-                idle = [keeper for keeper in link.keepers.values() if keeper.group == self.group and keeper.is_idle]
-                if not idle:
-                    raise
-                min(idle, key=lambda keeper: float(keeper.used_at)).close_if_unused()
-
-    def _close(self) -> Pending[Answer] | None:
-        number, closing = self.number, None
-        if self._options.context:
-            worker.unregister(self._options.context)
-            self._link.on_close.discard(self._on_close)
-        with contextlib.suppress(Error):  # the client is closed, so the lease expires
-            if number and not self._detached:
-                closing = self._link.start(_native.lease_close, self.group, number)
-            if number and (closing is None or closing.done):  # done: the library has no room for the request
-                self._link.call(_native.lease_forget, self.group, number)
-        self.number = 0
-        return closing
+        self._await_end()
+        if len(self.names) > 1 and self._call and not self._ending:
+            # The program may still work under the other names, so it gets as long to stop as if it had died.
+            worker.start_timer(time.monotonic() + self._fields["ttl_ms"] / 1000, self._call.close)
 
     # The beginning and the end.
 
+    def _new_call(self, operation: int, **fields: Any) -> Call:
+        self.group = self._link.group_of(self.name)
+        call = self._call = self._link.call(operation, self.group, self.name, **self._fields, **fields)
+        call.on_notice = self._on_notice
+        return call
+
     async def _take(self) -> Any:
-        link = self._get_link()
-        permit = link.waits.tries.take()
-        try:
-            if not await link.while_answering(permit, time.monotonic()):
-                raise Unavailable(link.explained("No answer came in time; nothing was changed.", 0), "timeout")
-            await self._open()
-        finally:
-            link.waits.tries.leave(permit)
+        link = self._link
+        began = await link.connect()
+        adopted = 0 if self._adopted is None else lease_for(link, self._adopted, self.name)
+        call = self._new_call(_native.OPEN_LEASE, token=adopted)
+        call.deadline, call.detaches = link.deadline(began), bool(adopted)
+        self._number = link.checked(call, await call).lease
+        call.detaches = False
         return self
 
-    async def _begin(self) -> Any:
-        try:
-            taken = await self._take()
-        except BaseException:
-            self._close()
-            raise
-        self._in_use = True
-        if self.loop and self._link.watchdog:
-            self._link.watchdog.follow(self.loop, self._over)
-        if self._lost:  # while the grant was in the worker's queue
-            self._lose(self._lost)
+    async def begin(self) -> Any:
+        """Returns what the block gets. Whoever calls this must make sure that drop() follows."""
+        link = self._link = self._get_link()
+        taken = await self._take()
+        if (loop := self.loop) and (watchdog := link.watchdog):
+            worker.post(lambda: watchdog.follow(loop, self._await_end()))
         return taken
 
-    async def begin(self) -> Any:
-        """Returns what the block gets. Whoever calls this must make sure that end() follows."""
-        self._beginning = Task(self._begin).start()
-        return await self._beginning
+    async def _request(self, operation: int, **fields: Any) -> Answer:
+        """About its item."""
+        item = self._call.fields.started if self._call else 0
+        call = self._link.call(operation, self.group, item=item, **fields)
+        return self._link.checked(call, await call)
 
     async def _give_back(self) -> None:
-        pass
+        with contextlib.suppress(LockLost):  # the program itself may have revoked it
+            await self._request(_native.RELEASE)
 
-    async def _end(self, protected: bool) -> bool:
-        if self._beginning:
-            self._beginning.cancel()
-            self._beginning = None
-        if not protected or not self._asks_to_end:
-            return await self._end_now(protected)
-        permit = self._link.endings.take()
+    async def end(self) -> bool:
+        """Gives everything back, and waits for the cluster. True: the work was protected until now."""
+        if not self.alive:
+            if not self._ending:
+                self.taken(*self._cause())
+            return not self._lost
+        self._ending = True
         try:
-            await self._link.while_answering(permit, time.monotonic())
-            return await self._end_now(protected)
-        finally:
-            self._link.endings.leave(permit)
-
-    async def _end_now(self, protected: bool) -> bool:
-        deadline = time.monotonic() + self._link.timeout if protected else None
-        try:
-            if protected and not self._detached:
+            if not self._detached:
                 await self._give_back()
         except LockLost as error:
-            protected, self._lost = False, self._lost or error
-        except (Unavailable, UnknownOutcome, Full):
-            pass  # then the lease expires
-        finally:
-            closing = self._close()
-            if not protected:
-                self._lost = self._lost or _EXPIRED
-            self._over.resolve(None)
-        if closing and protected:
-            await until(closing, deadline)
-        return protected
+            self._lost = self._lost or (self.names[error._answer.total if len(self.names) > 1 else 0], error)
+        except Error as error:  # then drop() lets the library go on with it, or the lease expires
+            if not isinstance(error, (Unavailable, UnknownOutcome, Full)) and error.status != "closed":
+                raise
+        return not self._lost
 
-    def end(self) -> Pending[bool]:
-        """Gives everything up, once, even during begin(). The outcome: the work was protected until now."""
-        if self._ending is None:
-            self._ending = Task(functools.partial(self._end, self.alive))
-            self._ending.start()
-        return self._ending
-
-    async def ended(self) -> bool:
-        return await self.end()
+    def drop(self) -> None:
+        """Gives up what is left, without waiting, even during begin()."""
+        if not self._dropped:
+            self._ending = True
+            self._end_item()
+            self._dropped = True
+        if self._over and not self._over.done and not self.is_inherited:
+            worker.post(self._await_end)
+        worker.withdraw(self.backstop)
 
 
 def _ms_until(end: float | None) -> int:
-    return _native.FOREVER if end is None else max(0, round((end - time.monotonic()) * 1000))
+    return _native.FOREVER if end is None else max(0, math.ceil((end - time.monotonic()) * 1000))
 
 
 class Grant(Lease):
-    """A lock, a permit or a leadership, with a lease of its own."""
+    """A lock, a permit or a leadership. It has its lease alone, and leaves it to the next one if nobody has seen it."""
 
     token = 0
     wait: float | None = None
     whole_wait = 0.0  # for messages, if `wait` is only the rest of it
     wanted = gives_back = False
-    _native_grant = _native.Grant()  # what the library has granted. Calls on an empty one change nothing
     _on_wanted: OnWanted | None = None
     _upgrades = False
-    _last_timer = 0
 
-    def __init__(self, link: Callable[[], Link], names: Sequence[str], terms: Terms, **options: Any) -> None:
-        """options: fields of _native.GrantOptions."""
+    def __init__(self, link: Callable[[], Link], names: Sequence[str], terms: Terms, **fields: Any) -> None:
+        """fields: of _native.Call."""
         super().__init__(link, names[0], terms)
-        self.names = [encode_text(name) for name in names]
-        self._request = _native.GrantOptions(on_lost=_native.ON_GRANT_LOST, **options)
-        self.kind: int = self._request.kind
-        if more := self.names[1:]:
-            self._request.more_names, self._request.more_count = (ctypes.c_char_p * len(more))(*more), len(more)
+        self._fields.update(fields)
+        self.kind: int = fields["kind"]
+        if len(names) > 1:
+            self.names += (more := [encode_text(name) for name in names[1:]])
+            array = (_native.Bytes * len(more))(*(_native.Bytes(name, len(name)) for name in more))
+            self._fields.update(more_names=array, more_count=len(more))
 
     @property
     def election(self) -> bool:
@@ -294,7 +294,7 @@ class Grant(Lease):
         """Runs in the thread of the program."""
         if not callable(on_wanted):
             raise TypeError(f"on_wanted must be a function, not {type(on_wanted).__name__}.")
-        self._on_wanted, self._origin, self._request.on_wanted = on_wanted, Origin(), _native.ON_WANTED
+        self._on_wanted, self._origin, self._fields["flags"] = on_wanted, Origin(), _native.TELL_WANTED
 
     # The token.
 
@@ -303,113 +303,84 @@ class Grant(Lease):
         token._grant = self
         return token
 
-    def _token_of(self, index: int) -> int:
-        """0: this name is no longer held."""
-        with contextlib.suppress(Error):  # the client is closed
-            return int(self._link.call(_native.grant_token, self.group, self._native_grant, index))
-        return 0
-
     def present_token(self) -> int:
         """An upgrade gives it a new one, even if nobody has waited for the result."""
-        if self._upgrades and (token := self._token_of(0)) not in (0, self.token):
+        if self._upgrades and (token := self._ask(_native.token)) not in (0, self.token):
             self.token, self.kind, self.wanted = token, _native.EXCLUSIVE, False
         return self.token
 
-    def fence_for(self, link: Link, name: bytes, token: int) -> _native.Grant | None:
-        """What the library takes as a fence. It would not say which of several names is refused."""
-        is_own = link is self._link and not self._ending
-        return self._native_grant if is_own and (self.names, self.present_token()) == ([name], token) else None
+    def fence_for(self, link: Link, name: bytes, token: int) -> int:
+        """The item that the agent takes as a fence, or 0. It would not say which of several names is refused."""
+        is_own = link is self._link and not self._ending and (self.names, self.present_token()) == ([name], token)
+        return int(self._call.fields.started) if is_own and self._call else 0
 
-    def allow_token_fence(self) -> bool:
-        """Lets a write of the running task compare the token as a number. False: the lock has been released."""
+    def begin_token_fence(self) -> bool:
+        """Lets a write compare the token as a number. False: the lock has been released."""
         return not self._ending or self._detached
 
-    # Notices.
+    def end_token_fence(self) -> None:
+        """That write has its final answer."""
 
     def _on_notice(self, answer: Answer) -> None:
-        if answer.status == 0:
-            self.present_token()
-            self.wanted = True
-            if self._origin and self._on_wanted and self._ending is None:
-                self._origin.call([self._on_wanted], self._new_token())
-            return
-        error = error_of(answer.status)
-        if not isinstance(error, LockLost):  # if the lease were the reason, its own notice would have come first
-            error = LockLost(f"Its upgrade has failed. {error}", error.status)
-        self.taken(next((name for i, name in enumerate(self.names) if not self._token_of(i)), self.name), error)
-
-    def taken(self, name: bytes, error: Error) -> None:
-        """The cluster has taken a name away. The lease must end too, or its keys would stay for ever."""
-        if (self._lost and self._over.done) or self.is_inherited:
-            return
-        if not self._lost:
-            self._lost_name = name
-        self._lose(error)
-        if self._ending:
-            return
-        if len(self.names) == 1:
-            self._close()
-        else:  # the program may still work under the other names, so it gets as long to stop as if it had died
-            self._last_timer = worker.start_timer(time.monotonic() + self._options.ttl_ms / 1000, self._close)
+        if answer.status != 0:
+            return super()._on_notice(answer)
+        self.token = self.present_token() or self._ask(_native.token)  # the acquire may not have looked yet
+        self.wanted = True
+        if self._origin and self._on_wanted and self.token and not self._ending:
+            self._origin.call([self._on_wanted], self._new_token())
 
     # Acquiring and releasing.
 
-    async def _acquire(self, end: float | None) -> None:
-        request = self._request
-        request.lease, request.context = self.number, self._link.context
-        request.wait_ms = _ms_until(end)
-        answer = await self._link.obtain(_native.acquire, self.group, self.name, ctypes.byref(request))
-        self.token, self._native_grant, self._in_use = answer.token, _native.Grant(*answer.grant, answer.token), True
-        self._link.grants[answer.grant] = self._on_notice
-
-    async def _try_until(self, end: float | None) -> None:
-        """A waiter that cannot reach the cluster, or loses its lease, tries again until its time is over."""
-        while True:
+    async def _connect_until(self, end: float | None) -> None:
+        """Once it is connected, the agent lets an acquire outlast a silent cluster."""
+        while not self._link.groups:
             try:
-                await self._open()
-                return await self._acquire(end)
-            except Error as error:
-                self._close()
-                if error.status not in _PASSING or is_over(end):
+                await self._link.connect()
+            except Unavailable as error:
+                if error.status != "timeout" or is_over(end):
                     raise
 
+    def _reuse(self, call: Call) -> int:
+        return 0
+
     async def _take(self) -> Token:
-        link, end = self._get_link(), deadline_of("wait", self.wait)
-        # Acquires share a line only if the cluster would serve them in their order.
-        key = (self._request.priority if self.election else None, *self.names)
-        if self.wait == 0:
-            excludes = self.kind in (_native.EXCLUSIVE, _native.LEADERSHIP)
-            work = functools.partial(link.waits.try_once, self._try_until, key if excludes else None)
-        else:
-            work = functools.partial(link.waits.wait, key, end, self._try_until, _BUSY + _PASSING)
-        try:
-            await link.within(self.wait, work, self.whole_wait)
-        except Busy as error:
-            name = decode_text(self.names[min(error._answer.total, len(self.names) - 1)])
-            busy = error if self.wait == 0 else error_of(_native.WAIT_TIMEOUT)  # also after a last try
-            raise Busy(f"'{name}' is not free. {busy}", busy.status) from None
-        self._over.then(functools.partial(link.waits.note_release, key))
+        link, end = self._link, deadline_of("wait", self.wait)
+        deadline = link.deadline_of_wait(self.wait)
+        if not link.groups:
+            await link.within(self.wait, functools.partial(self._connect_until, end), self.whole_wait)
+        link.use_pool()
+        call = self._new_call(_native.ACQUIRE, wait_ms=_ms_until(end))
+        call.deadline = deadline
+        self.token = self._reuse(call) or self._token_in(call, await call)
         return self._new_token()
 
-    async def _give_back(self) -> None:
-        link, index = self._link, 0
+    def _token_in(self, call: Call, answer: Answer | None) -> int:
+        if not answer or answer.status == _native.TIMEOUT:
+            silence = self._link.unanswered(self.whole_wait or self.wait, group=self.group)
+            if answer and answer.reason and (reason := answer.reason.decode(errors="replace")) not in str(silence):
+                raise Unanswered(f"{silence} {reason}", silence.status)
+            raise silence
         try:
-            if self._has_keys and not self._options.delay_ms:
-                # The end of the lease then removes the keys and the grant in one step, so no successor finds the keys.
-                check, token = _native.check[self.election], self.present_token()
-                for index, request in enumerate([link.start(check, self.group, name, token) for name in self.names]):
-                    await request
-            else:
-                await link.start(_native.grant_release, self.group, self._native_grant)
-        except LockLost as error:  # a notice that came after the release began could not tell the name
-            self._lost_name = self.names[index or error._answer.total]
-            raise
+            return self._link.checked(call, answer).token
+        except Busy as error:
+            name = decode_text(self.names[min(answer.total, len(self.names) - 1)])
+            busy = error if self.wait == 0 else error_of(_native.WAIT_TIMEOUT)  # also after a last try
+            raise Busy(f"'{name}' is not free. {busy}", busy.status) from None
 
-    def _close(self) -> Pending[Answer] | None:
-        worker.stop_timer(self._last_timer)
-        if self._native_grant.id:
-            self._link.grants.pop((self._native_grant.handle, self._native_grant.id), None)
-        return super()._close()
+    async def _give_back(self) -> None:
+        if not self._has_keys or self._fields.get("delay_ms"):
+            await self._request(_native.RELEASE)
+            return
+        # The end of the lease removes the keys and the grant in one step, so no successor finds the keys.
+        flags, token = _native.ELECTION if self.election else 0, self.present_token()
+        for index, name in enumerate(self.names):
+            try:
+                await self._link.read(_native.CHECK, name, token=token, flags=flags)
+            except LockLost as error:
+                error._answer = error._answer._replace(total=index)  # as from a release
+                raise
+        with contextlib.suppress(LockLost):
+            await self._request(_native.REVOKE)
 
     # Conversions.
 
@@ -417,29 +388,17 @@ class Grant(Lease):
         self.present_token()
         self.wanted, self.kind = self.wanted and self.kind == _native.SHARED, _native.SHARED
         try:
-            # request() puts the downgrade behind the writes that are still queued.
-            await self._link.request(_native.downgrade, self.group, self._native_grant)
+            await self._request(_native.DOWNGRADE)
         except LockLost as error:
             self.taken(self.name, error)
             raise
 
-    async def _upgrade_in_turn(self, wait: float | None) -> Answer:
-        waits, key, end = self._link.waits, ("upgrade", self.name), deadline_of("wait", wait)
-
-        def attempt(end: float | None) -> Awaitable[Answer]:
-            return self._link.obtain(_native.upgrade, self.group, self._native_grant, _ms_until(end))
-
-        if waits.has_waiters(key):  # behind that one, it would wait for ever
-            raise Conflict("", "conflict")
-        return await (waits.try_once(attempt) if wait == 0 else waits.wait(key, end, attempt, _BUSY))
-
     async def upgrade(self, wait: float | None) -> Token:
-        self._upgrades = True
+        self._upgrades, wait_ms = True, _native.FOREVER if wait is None else to_ms("wait", wait)
         try:
-            token = (await self._upgrade_in_turn(wait)).token
+            token = (await self._request(_native.UPGRADE, wait_ms=wait_ms)).token
         except (LockLost, UnknownOutcome) as error:
-            if self._ending is None:
-                self.taken(self.name, LockLost(f"Its upgrade has failed. {error}", error.status))
+            self.taken(self.name, LockLost(f"Its upgrade has failed. {error}", error.status))
             raise (error if isinstance(error, LockLost) else self.loss()) from None
         except Conflict:
             sentence = "Another holder is upgrading the lock, and waits for this one: release it, and lock it again."
@@ -541,8 +500,9 @@ def locate_lease(link: Link, lease: AnyLease) -> tuple[int | None, int]:
     """Its group, if that is known, and its number."""
     kept = lease.lease if isinstance(lease, Token) else lease
     if isinstance(kept, Lease):
+        number = kept._separate()  # first, so that the check covers it
         kept.check()
-        return kept.group, kept.number
+        return kept.group, number
     if isinstance(kept, LeaseId):
         return in_range("The group of a lease", kept.group, 0, link.groups - 1), in_range("lease", kept, 1)
     return None, in_range("lease", kept, 1)
@@ -562,4 +522,5 @@ def lease_for(link: Link, lease: AnyLease | None, name: bytes) -> int:
     kept = lease.lease if isinstance(lease, Token) else lease
     if isinstance(kept, Lease):
         kept.note_keys()
-    return number
+        return number
+    return lease_id(number, link.group_of(name))

@@ -15,7 +15,7 @@ from ._errors import Busy, Error, invalid
 from ._grants import Grant, Lease
 from ._green import current_hub
 from ._values import to_ms
-from ._waiting import block, can_wait, suspend
+from ._waiting import can_wait, run, run_async
 from ._worker import thread_id, worker
 
 T = TypeVar("T")
@@ -126,7 +126,7 @@ class Hold(Generic[T]):
         leave = reference() if reference else None
         if leave and leave.args[0] is self and not leave.keywords["own"]:
             leave.keywords["own"] += (*_entered.get(), lease)
-            worker.when_collected(leave, lease.end)
+            lease.backstop = worker.when_collected(leave, lease.drop)
         return lease
 
     def _new_for_acquire(self, blocking: bool, timeout: float | None) -> Lease:
@@ -146,21 +146,21 @@ class Hold(Generic[T]):
     def _begin(self, lease: Lease) -> T:
         try:
             lease.loop = current_hub()
-            taken: T = block(lease.begin)
+            taken: T = run(lease.begin)
             self._push(lease)
             return taken
         except BaseException:
-            _end_soon(lease)
+            lease.drop()
             raise
 
     async def _begin_async(self, lease: Lease) -> T:
         try:
             lease.loop = asyncio.get_running_loop()
-            taken: T = await suspend(lease.begin)
+            taken: T = await run_async(lease.begin())
             self._push(lease)
             return taken
         except BaseException:
-            _end_soon(lease)
+            lease.drop()
             raise
 
     def __enter__(self) -> T:
@@ -188,7 +188,7 @@ class Hold(Generic[T]):
 
     # Leaving.
 
-    def _pop(self, own: list[Lease] | None, kind: type[BaseException] | None) -> Lease:
+    def _choose(self, own: list[Lease] | None, kind: type[BaseException] | None) -> Lease:
         """own: what was held when a `with` statement began, followed by its own lease."""
         open_ones = [lease for lease in list(self._leases) if not lease._ending]
         entered = [lease for lease in _entered.get() if lease in open_ones]
@@ -202,23 +202,31 @@ class Hold(Generic[T]):
             raise Error("Nothing is held through this object, so nothing was released.", "not_holder")
         lease = candidates[-1]
         lease.finished = not (kind or (not own and sys.exc_info()[0]))  # release() is not told of an exception
-        _end_soon(lease)
+        return lease
+
+    def _pop(self, lease: Lease) -> bool:
+        """False: the caller cannot wait for its end."""
         self._leases.pop(lease, None)
         if not self._leases:
             self._reminder = None
-        _entered.set(tuple(other for other in _entered.get() if other is not lease))
-        return lease
+        _entered.set(tuple([other for other in _entered.get() if other is not lease]))
+        return not lease.is_inherited and can_wait()
 
     def __exit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
-        lease = self._pop(own, kind)
-        if not lease.is_inherited and can_wait() and not block(lease.ended) and kind is None:
-            raise lease.loss()
+        lease = self._choose(own, kind)
+        try:
+            if self._pop(lease) and not run(lease.end) and kind is None:
+                raise lease.loss()
+        finally:
+            lease.drop()
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
-        lease = self._pop(own, kind)
-        waits = not lease.is_inherited and can_wait() and kind is not GeneratorExit
-        if waits and not await suspend(lease.ended) and kind is None:
-            raise lease.loss()
+        lease = self._choose(own, kind)
+        try:
+            if self._pop(lease) and kind is not GeneratorExit and not await run_async(lease.end()) and kind is None:
+                raise lease.loss()
+        finally:
+            lease.drop()
 
     def release(self) -> None:
         """Like the end of a block: it raises LockLost if the work was not protected until now."""
@@ -289,8 +297,3 @@ class AsyncHold(Hold[T]):
 
     if not TYPE_CHECKING:
         acquire = _Acquire(_never_true(acquire))
-
-
-def _end_soon(lease: Lease) -> None:
-    if not lease.is_inherited:
-        worker.post(lease.end)

@@ -1,8 +1,8 @@
 """Changes of keys, counters and decisions. These coroutines become methods of the clients."""
 from __future__ import annotations
 
-import ctypes
 import re
+from typing import Any
 
 from . import _native, _reading, _steps, txn
 from ._connection import Link
@@ -18,26 +18,28 @@ _SEQUENTIAL_PREFIX_MAX = 235
 
 
 async def _write(
-    link: Link, name: bytes, data: bytes | None, fences: list[Step], lease: AnyLease | None = None, **fields: int
+    link: Link, name: bytes, data: bytes | None, fences: list[Step], lease: AnyLease | None = None, **fields: Any
 ) -> Answer:
-    """data: None deletes the key. fields: of _native.WriteOptions."""
+    """data: None deletes the key. fields: of _native.Call."""
+    operation, data = (_native.DELETE, b"") if data is None else (_native.PUT, data)
+    if not fences and lease is None:
+        return await link.change(operation, name, data, **fields)
     began = await link.connect()
-    options = _native.WriteOptions(lease=lease_for(link, lease, name), **fields)
+    fields["lease"] = lease_for(link, lease, name)
     if fences:
         _steps.group_of(link, [*fences, Step(_native.DO_PUT, name)])
-        options.fences, options.fence_count = _steps.native(fences), len(fences)
-    function, value = (_native.key_delete, ()) if data is None else (_native.key_put, (data, len(data)))
+        fields.update(steps=_steps.native(fences), step_count=len(fences))
     try:
-        with plain_numbers_explained(lease):
-            return await link.request(function, name, name, len(name), *value, ctypes.byref(options), began=began)
+        with _steps.writing(fences), plain_numbers_explained(lease):
+            return await link.change(operation, name, data, began=began, **fields)
     except LockLost as error:
         if error.status == "stale_token":
-            raise _steps.refusal(fences[error._answer.step]) from None
+            raise _steps.refusal(fences[error._answer.total]) from None
         raise
 
 
 def _comparison(if_revision: int | Omitted, if_version: int | None, least: int) -> dict[str, int]:
-    """The field of _native.WriteOptions, if there is one."""
+    """The field of _native.Call, if there is one."""
     if if_revision is None:
         raise TypeError("if_revision is None, so nothing was changed: pass 0 for a key that does not exist.")
     if isinstance(if_revision, Omitted):
@@ -45,6 +47,10 @@ def _comparison(if_revision: int | Omitted, if_version: int | None, least: int) 
     if if_version is not None:
         raise invalid("A write compares either if_revision or if_version.")
     return {"revision": in_range("if_revision", if_revision, least)}
+
+
+def _flags_of(compared: dict[str, int]) -> int:
+    return _native.IF_REVISION if "revision" in compared else 0
 
 
 async def put(
@@ -75,8 +81,9 @@ async def put(
         if if_exists not in (None, number != 0):
             raise invalid(f"if_{what} and if_exists contradict each other.")
         if_exists = None if number else False
-    how, ttl_ms = _steps.put_mode(if_exists), _steps.ttl_ms(ttl, under)
-    answer = await _write(link, encoded, data, fences, under, how=how, ttl_ms=ttl_ms, **compared)
+    # The revision 0 stands for a new key.
+    flags = _native.IF_EXISTS if if_exists else _flags_of(compared) if if_exists is None else _native.IF_REVISION
+    answer = await _write(link, encoded, data, fences, under, flags=flags, ttl_ms=_steps.ttl_ms(ttl, under), **compared)
     return Written(answer.version, answer.revision)
 
 
@@ -85,7 +92,7 @@ async def put_sequential(link: Link, prefix: Name, value: Value, *, lease: AnyLe
     start, under = encode_name(prefix), given("lease", lease)
     if len(start) > _SEQUENTIAL_PREFIX_MAX:
         raise invalid(f"The prefix has at most {_SEQUENTIAL_PREFIX_MAX} bytes, because 20 digits follow it.")
-    answer = await _write(link, start, encode_value(value), [], under, how=_native.PUT_SEQUENTIAL)
+    answer = await _write(link, start, encode_value(value), [], under, flags=_native.SEQUENTIAL)
     name = b"%s%020d" % (start, answer.revision)
     if fences := _steps.fences(link, None, under):  # such a put takes no fence, but it replaces nothing
         try:
@@ -108,20 +115,12 @@ async def delete(
 ) -> bool:
     """Deletes a key. False: it did not exist. The conditions are as for put()."""
     compared = _comparison(if_revision, if_version, 1)
+    encoded, fences = encode_name(name), _steps.fences(link, given("if_token", if_token))
     try:
-        await _write(link, encode_name(name), None, _steps.fences(link, given("if_token", if_token)), **compared)
+        await _write(link, encoded, None, fences, flags=_flags_of(compared), **compared)
         return True
     except NotFound:
         return False
-
-
-async def _calculate(link: Link, operation: int, name: Name, number: int) -> int:
-    """The library's own functions for these operations take no name with a zero byte."""
-    encoded = encode_name(name)
-    request = _native.Request(
-        operation=operation, mode=_native.ANY_BYTES, name=encoded, name_length=len(encoded), number=number
-    )
-    return (await link.request(_native.call, encoded, ctypes.byref(request))).sum
 
 
 async def add(link: Link, name: Name, number: int = 1, *, if_token: Fence | Omitted = OMITTED) -> int:
@@ -129,12 +128,13 @@ async def add(link: Link, name: Name, number: int = 1, *, if_token: Fence | Omit
     if fences := _steps.fences(link, given("if_token", if_token)):
         action = txn.add(name, number)
         return result_of(action, (await demand(link, fences, [action])).items[0]).sum
-    return await _calculate(link, _native.OP_ADD, name, in_int64("number", number))
+    return (await link.change(_native.ADD, encode_name(name), addend=in_int64("number", number))).sum
 
 
 async def raise_to(link: Link, name: Name, least: int) -> int:
     """Sets a counter to `least`, unless it is higher already. Returns its number."""
-    return await _calculate(link, _native.OP_RAISE, name, in_int64("least", least))
+    addend = in_int64("least", least)
+    return (await link.change(_native.OP_RAISE, encode_name(name), policy=_native.ANY_BYTES, addend=addend)).sum
 
 
 async def count(link: Link, name: Name) -> int | None:
@@ -153,14 +153,13 @@ def _decision(answer: Answer) -> Decision:
 
 async def decide(link: Link, name: str, value: Value) -> Decision:
     """Proposes a value, and returns the decision: the first value that anybody has proposed."""
-    data = encode_value(value)
-    return _decision(await link.change(_native.decide, encode_text(name), data, len(data)))
+    return _decision(await link.change(_native.DECIDE, encode_text(name), encode_value(value)))
 
 
 async def decided(link: Link, name: str) -> Decision | None:
     """Reads a decision without proposing a value. None: there is none."""
     try:
-        return _decision(await link.read(_native.decided, encode_text(name)))
+        return _decision(await link.read(_native.DECIDED, encode_text(name)))
     except NotFound:
         return None
 
@@ -169,7 +168,7 @@ async def forget(link: Link, name: str, *, if_revision: int | None = None) -> bo
     """Deletes an old decision to make room. Its name stays closed for a while. False: there was none."""
     revision = 0 if if_revision is None else in_range("if_revision", if_revision, 1)
     try:
-        await link.change(_native.forget, encode_text(name), revision)
+        await link.change(_native.OP_FORGET, encode_text(name), token=revision)
         return True
     except NotFound:
         return False

@@ -1,16 +1,16 @@
 """Leases by their numbers, such as those that the program renews itself. These coroutines become methods of clients."""
 from __future__ import annotations
 
-import ctypes
-from typing import Iterable
+import array
+from typing import Any, Iterable
 
 from . import _native
 from ._claims import holder_of, list_pages
-from ._connection import Link
+from ._connection import Link, lease_id
 from ._errors import InvalidArgument, LockLost
-from ._grants import AnyLease, Terms, locate_lease
+from ._grants import AnyLease, locate_lease
 from ._native import Answer
-from ._values import LONG_TTL_S_MAX, Holder, LeaseId, LeaseInfo, Name, decode_text, encode_name, to_ms
+from ._values import LONG_TTL_S_MAX, Holder, LeaseId, LeaseInfo, Name, decode_text, encode_name, encode_text, to_ms
 
 
 def _locate(link: Link, lease: AnyLease) -> tuple[int, int]:
@@ -21,24 +21,24 @@ def _locate(link: Link, lease: AnyLease) -> tuple[int, int]:
     return group or 0, number
 
 
-async def _ask(link: Link, function: object, lease: AnyLease, *arguments: object, reads: bool = False) -> Answer:
+async def _ask(link: Link, operation: int, lease: AnyLease, **options: Any) -> Answer:
     began = await link.connect()
-    return await link.request(function, *_locate(link, lease), *arguments, reads=reads, began=began)
+    group, number = _locate(link, lease)
+    return await link.request(operation, group, b"", options.pop("note", b""), lease=number, began=began, **options)
 
 
 async def grant_lease(link: Link, name: Name, *, ttl: float, delay: float = 0) -> LeaseId:
     """Creates a lease that ends after `ttl` unless you renew it. `name` is one of the keys that it is for."""
-    options = Terms(1, delay).options()
-    options.ttl_ms = to_ms("ttl", ttl, 0.01, LONG_TTL_S_MAX)
-    answer = await link.request(_native.lease_grant, encode_name(name), ctypes.byref(options))
+    delay_ms, ttl_ms = to_ms("delay", delay, 0, 60), to_ms("ttl", ttl, 0.01, LONG_TTL_S_MAX)
+    answer = await link.request(_native.OP_LEASE_GRANT, encode_name(name), token=delay_ms, addend=ttl_ms)
     return LeaseId(answer.lease, answer.group)
 
 
 async def renew_lease(link: Link, lease: AnyLease, *, note: str | None = None) -> float:
     """Renews a lease once, and returns its TTL. note: also show this program as its holder, with this note."""
     if note is None:
-        return (await _ask(link, _native.lease_keepalive, lease)).ttl_ms / 1000
-    return (await _ask(link, _native.lease_describe, lease, ctypes.byref(Terms(1, note=note).options()))).ttl_ms / 1000
+        return (await _ask(link, _native.OP_LEASE_KEEPALIVE, lease)).ttl_ms / 1000
+    return (await _ask(link, _native.DESCRIBE, lease, note=encode_text(note, "note", 0))).ttl_ms / 1000
 
 
 async def renew_leases(link: Link, leases: Iterable[int]) -> list[int]:
@@ -51,8 +51,8 @@ async def renew_leases(link: Link, leases: Iterable[int]) -> list[int]:
     for group, all_of_group in groups.items():
         for first in range(0, len(all_of_group), _native.KEEPALIVE_MAX):
             batch = all_of_group[first : first + _native.KEEPALIVE_MAX]
-            numbers = (ctypes.c_uint64 * len(batch))(*(_locate(link, lease)[1] for lease in batch))
-            answer = await link.request(_native.lease_keepalive_many, group, numbers, len(batch))
+            numbers = array.array("Q", (_locate(link, lease)[1] for lease in batch)).tobytes()
+            answer = await link.request(_native.OP_LEASE_KEEPALIVE_MANY, group, b"", numbers)
             gone += [lease for i, lease in enumerate(batch) if not answer.renewed >> i & 1]
     return gone
 
@@ -60,7 +60,7 @@ async def renew_leases(link: Link, leases: Iterable[int]) -> list[int]:
 async def revoke_lease(link: Link, lease: AnyLease) -> bool:
     """Ends a lease now, with its locks and keys. False: it had ended already."""
     try:
-        await _ask(link, _native.lease_revoke, lease)
+        await _ask(link, _native.OP_LEASE_REVOKE, lease)
         return True
     except LockLost:
         return False
@@ -69,7 +69,7 @@ async def revoke_lease(link: Link, lease: AnyLease) -> bool:
 async def lease_remaining(link: Link, lease: AnyLease) -> float | None:
     """Reads after what time the cluster will end a lease that is not renewed. None: it has ended."""
     try:
-        return (await _ask(link, _native.lease_ttl, lease, reads=True)).remaining_ms / 1000
+        return (await _ask(link, _native.OP_LEASE_TTL, lease, reads=True)).remaining_ms / 1000
     except LockLost:
         return None
 
@@ -77,7 +77,7 @@ async def lease_remaining(link: Link, lease: AnyLease) -> float | None:
 async def lease_holder(link: Link, lease: AnyLease) -> Holder | None:
     """Reads which program has opened a lease. None: it has ended."""
     try:
-        return holder_of((await _ask(link, _native.lease_holder, lease, reads=True)).items[0])
+        return holder_of((await _ask(link, _native.OP_LEASE_HOLDER, lease, reads=True)).items[0])
     except LockLost:
         return None
 
@@ -86,9 +86,8 @@ async def lease_identity(link: Link, lease: AnyLease) -> str | None:
     """Reads which identity of a secure cluster owns a lease. None: it has ended, has none, or you may not know."""
     began = await link.connect()
     group, number = _locate(link, lease)
-    answer = await link.request(
-        _native.lease_identities, group, (ctypes.c_uint64 * 1)(number), 1, reads=True, began=began
-    )
+    numbers = array.array("Q", [number]).tobytes()
+    answer = await link.request(_native.OP_LEASE_IDENTITIES, group, b"", numbers, reads=True, began=began)
     return decode_text(answer.value[:-1]) or None
 
 
@@ -96,7 +95,7 @@ async def leases(link: Link) -> list[LeaseInfo]:
     """Lists all leases of the cluster."""
     await link.connect()
     return [
-        LeaseInfo(LeaseId(number, group), remaining_ms / 1000, ttl_ms / 1000, delay_ms / 1000, claims, keys)
+        LeaseInfo(lease_id(number, group), remaining_ms / 1000, ttl_ms / 1000, delay_ms / 1000, claims, keys)
         for group in range(link.groups)
-        for number, remaining_ms, ttl_ms, delay_ms, claims, keys in await list_pages(link, _native.lease_list, group)
+        for number, remaining_ms, ttl_ms, delay_ms, claims, keys in await list_pages(link, _native.LEASES, group)
     ]

@@ -1,4 +1,4 @@
-"""The C library through ctypes: its structs, its functions, and its completion queue."""
+"""The agent through ctypes (conclave/agent.h, client/agent/extension.h): structs, functions and completions."""
 from __future__ import annotations
 
 import ctypes
@@ -9,30 +9,39 @@ from typing import Any, NamedTuple
 
 _PATH = str(Path(__file__).with_name("_conclave.so"))
 library = ctypes.CDLL(_PATH)
+_quick = ctypes.PyDLL(_PATH)  # its calls keep the GIL, because it could take milliseconds to get it back
 FOREVER = 2**64 - 1
-ERROR_BYTES = 256
+ERROR_BYTES, MESSAGE_BYTES = 256, 768
 ALL_MAX = 16
-NOT_HOLDER, WOULD_BLOCK, WAIT_TIMEOUT, NOT_FOUND, FORCED = 6, 7, 8, 21, 24  # statuses
+LEASE_EXPIRED, NOT_HOLDER, WAIT_TIMEOUT, NOT_FOUND, FORCED, TIMEOUT, CLOSED = 5, 6, 8, 21, 24, 64, 65  # statuses
 EXCLUSIVE, SHARED, PERMIT, LEADERSHIP = range(4)
 VOID_TOKEN = 1  # no grant has it
 KEEPALIVE_MAX = 128
-PUT_ANY, PUT_CREATE, PUT_REPLACE, PUT_SEQUENTIAL = range(4)
-OP_ADD, OP_RAISE = 15, 20
+PUT_ANY, PUT_CREATE, PUT_REPLACE = range(3)
 ANY_BYTES = 0x8000  # in the mode of a request
-NO_VALUES, NO_LARGE, DEADLINE = 1, 2, 4  # flags for reading
+
+# Operations of the agent, and the flags of its calls.
+ACQUIRE, RELEASE, UPGRADE, DOWNGRADE = range(1, 5)
+OPEN_LEASE, LEADER, CHECK, GET, LIST, PUT, DELETE, ADD, TRANSACT = range(6, 15)
+DECIDE, DECIDED, WATCH, OBSERVE = range(16, 20)
+REQUEST, DECISIONS, PLACES, LEASES, TIME, DESCRIBE, REVOKE = range(128, 135)
+TELL_WANTED, ELECTION, RANGE, NO_VALUES = 1, 2, 4, 8
+SEQUENTIAL, PREFIX, REQUIRE_QUORUM, IF_REVISION, DEADLINE, IF_EXISTS = 32, 64, 256, 512, 1 << 16, 1 << 17
+
+# Operations of conclave/call.h, which the agent takes as a REQUEST.
+OP = 256
+OP_LEASE_GRANT, OP_LEASE_KEEPALIVE, OP_LEASE_REVOKE, OP_LEASE_KEEPALIVE_MANY = OP + 2, OP + 3, OP + 4, OP + 17
+OP_RELEASE, OP_FORCE_RELEASE, OP_PROCLAIM, OP_HOLDERS, OP_QUEUE = OP + 6, OP + 8, OP + 11, OP + 65, OP + 66
+OP_FORGET, OP_RAISE, OP_CACHE = OP + 19, OP + 20, OP + 28
+OP_LEASE_TTL, OP_LEASE_HOLDER, OP_LEASE_IDENTITIES = OP + 64, OP + 76, OP + 78
+
+# Steps of transactions.
 IF_MODIFIED, IF_VERSION, IF_RANGE, IF_LOCK, IF_LEADER, DO_PUT, DO_DELETE, DO_DELETE_RANGE = range(1, 9)
 IF_EXCLUSIVE, IF_VALUE, DO_GET, DO_ADD, IF_GRANT, DO_DELETE_PREFIX, DO_DELETE_ALL = 9, 10, 11, 12, 32, 33, 34
 KEEP_VALUE, KEEP_LEASE, ELSE, LAST_CHANGE = 2, 4, 16, 32  # flags of a step
 NO_STEP = 2**32 - 1
 LONG_STEPS_MAX = 8192
 TAG_MAX = 15
-
-
-class Sized(ctypes.Structure):
-    """A struct with a field `size`."""
-
-    def __init__(self, **fields: Any) -> None:
-        super().__init__(size=ctypes.sizeof(self), **fields)
 
 
 _TYPES: dict[str, Any] = dict(bool=c_bool, int=c_int, u8=c_uint8, u16=c_uint16, u32=c_uint32, u64=c_uint64, i64=c_int64)
@@ -51,62 +60,33 @@ def _fields(declaration: str) -> list[tuple[str, Any]]:
 # Structs that the package fills in. A test compares all structs with the headers.
 
 
-class Options(Sized):
+class Options(ctypes.Structure):
     _fields_ = _fields(
-        "text endpoints; u64 cluster; text name; u32 group groups timeout_ms operations leases locks watches;"
-        "pointer on_notice on_taken context; size size; u32 background polled; text credentials;"
-        "u32 accept_open revoke_on_exit"
+        "size size; text endpoints credentials; u64 cluster;"
+        "u32 timeout_ms accept_open operations waits locks watches polled revoke_on_exit;"
+        "pointer deliver context port open_on_port"
     )
 
 
-class LeaseOptions(Sized):
-    _fields_ = _fields(
-        "u64 ttl_ms margin_ms; u32 delay_ms; pointer on_lost context; size size; text note program; u32 process"
-    )
-
-
-class GrantOptions(Sized):
-    _fields_ = _fields(
-        "size size; u64 lease wait_ms; int kind; u32 permits; pointer on_lost context on_wanted; u64 keep_ms;"
-        "text* more_names; u32 more_count; int policy; u32 priority value_length; text value"
-    )
-
-
-class WatchOptions(Sized):
-    _fields_ = _fields("int space; text name; bool prefix; u64 start; pointer on_event on_end context; size size")
-
-
-class KeysWatchOptions(Sized):
-    _fields_ = _fields(
-        "size size; text name; size name_length; u32 prefix present; u64 start; pointer on_event on_end context;"
-        "u32 flags reserved"
-    )
-
-
-class Request(Sized):
-    _fields_ = _fields(
-        "size size; u32 operation; u16 mode space; text name; size name_length; text value; size value_length;"
-        "pointer reserved; u32 count endpoint; u64 lease version; i64 number"
-    )
-
-
-class ListOptions(Sized):
-    _fields_ = _fields(
-        "size size; text name; size name_length; text end; size end_length; text after; size after_length;"
-        "u32 most flags"
-    )
+class Bytes(ctypes.Structure):
+    _fields_ = _fields("text data; size length")
 
 
 class Step(ctypes.Structure):
     _fields_ = _fields(
-        "u8 kind flags tag relation; text name; size name_length; text value; size value_length; u64 number amount"
+        "u8 kind flags relation tag; text name; size name_length; text value; size value_length; u64 number amount"
     )
 
 
-class WriteOptions(Sized):
+class Call(ctypes.Structure):
+    """The library fills in the last four fields."""
+
     _fields_ = _fields(
-        "size size; u64 version; pointer grant; Step* fences; size fence_count; u64 lease ttl_ms; int how; u32 tag;"
-        "u64 revision"
+        "size size; u32 operation flags; size context; pointer done; text name; size name_length; text value;"
+        "size value_length; text after; size after_length; text note; size note_length;"
+        "u64 item lease token version revision; i64 addend; u64 ttl_ms margin_ms delay_ms wait_ms keep_ms;"
+        "u32 kind policy permits priority space group; Bytes* more_names; size more_count; Step* steps;"
+        "size step_count; u64 started reused_token; text reason; pointer result"
     )
 
 
@@ -161,7 +141,8 @@ class Event(ctypes.Structure):
 
 class Completion(ctypes.Structure):
     _fields_ = _fields(
-        "int kind status; size context; Result* result; Event* event; text name; u64 lease revision; Grant grant"
+        "int kind status; size context; Result* result; Event* event; text name; u64 lease revision; Grant grant;"
+        "u64 item; size bytes"
     )
 
 
@@ -171,90 +152,43 @@ def _function(name: str, result: Any, *arguments: Any, source: ctypes.CDLL = lib
     return function
 
 
-def _start(name: str, *arguments: Any) -> Any:
-    return _function(name, c_int, c_void_p, *arguments, c_void_p, c_void_p)
-
-
-def _of_grant(name: str, result: Any, *arguments: Any) -> Any:
-    """Like all other functions, it is called with the handle. But a grant knows its own."""
-    function = _function("grant_" + name, result, POINTER(Grant), *arguments)
-    return lambda _handle, *given: function(*given)
-
-
-ON_DONE, ON_EVENT, ON_END, ON_LEASE_LOST, ON_GRANT_LOST, ON_WANTED = (
-    ctypes.cast(library["conclave_queue_" + name], c_void_p).value
-    for name in ("done", "event", "end", "lease_lost", "grant_lost", "wanted")
-)
 VERSION: str = _function("version", c_char_p)().decode()
-
-# From closing.c. A hit of the cache keeps the GIL, because it could take milliseconds to get it back.
-handles_close = _function("python_close", None, c_void_p)
-lease_remaining_ms = _function("python_remaining_ms", c_uint64, c_void_p, c_uint32, c_uint64)
-lock_kept = _function("python_kept", c_uint64, c_void_p, c_uint32, c_char_p, c_uint64, source=ctypes.PyDLL(_PATH))
-watchdog = _function("python_watchdog", None, c_void_p, c_uint32)
 
 status_name = _function("status_name", c_char_p, c_int)
 status_sentence = _function("status_sentence", c_char_p, c_int)
+failure_of = _function("failure_of", c_int, c_int)
 what_name = _function("what_name", c_char_p, c_int)
-problem = _function("problem", c_char_p, c_void_p)
 group_of = _function("group_of_bytes", c_uint32, c_char_p, c_size_t, c_uint32)
 prefix_end = _function("prefix_end", c_size_t, c_char_p, c_size_t, c_char_p)
 name_end = _function("name_end", c_size_t, c_char_p, c_size_t, c_char_p)
-handles_open = _function("handles_open_v2", c_int, c_void_p, c_void_p, c_char_p)
-handles_count = _function("handles_count", c_uint32, c_void_p)
-handles_at = _function("handles_at", c_void_p, c_void_p, c_uint32)
-use_queue = _function("use_queue", None, c_void_p, c_void_p)
-abandon = _function("abandon", c_int, c_void_p, c_void_p)
-lease_locks = _function("lease_locks", c_uint32, c_void_p, c_uint64)
-lease_forget = _function("lease_forget", c_int, c_void_p, c_uint64)
 counter_name = _function("client_counter_name", c_char_p, c_uint32)
-counter = _function("client_counter", c_uint64, c_void_p, c_uint32)
 guard_admit = _function("guard_admit", c_bool, c_void_p, c_uint64)
-watch_open = _function("watch_open_v1", c_int, c_void_p, c_void_p, c_void_p)
-keys_watch = _function("keys_watch_v1", c_int, c_void_p, c_void_p, c_void_p)
-watch_require_quorum = _function("watch_require_quorum", c_int, c_void_p, c_uint64)
-watch_close = _function("watch_close", c_int, c_void_p, c_uint64)
-lease_open = _start("lease_open_start_v1", c_void_p)
-lease_close = _start("lease_close_start", c_uint64)
-lease_adopt = _start("lease_adopt_start_v1", c_uint64, c_void_p)
-lease_describe = _start("lease_describe_start_v1", c_uint64, c_void_p)
-lease_grant = _start("lease_grant_with_start_v1", c_void_p)
-lease_keepalive = _start("lease_keepalive_start", c_uint64)
-lease_keepalive_many = _start("lease_keepalive_many_start", c_void_p, c_uint32)
-lease_revoke = _start("lease_revoke_start", c_uint64)
-lease_ttl = _start("lease_ttl_start", c_uint64)
-lease_list = _start("lease_list_start", c_uint64)
-lease_holder = _start("lease_holder_start", c_uint64)
-lease_identities = _start("lease_identities_start", c_void_p, c_uint32)
-places = _start("places_start", c_bool, c_char_p, c_uint64)
-acquire = _start("grant_acquire_start_v1", c_char_p, c_void_p)
-grant_token = _of_grant("token", c_uint64, c_uint32)
-grant_release = _of_grant("release_start", c_int, c_void_p, c_void_p)
-upgrade = _of_grant("upgrade_start", c_int, c_uint64, c_void_p, c_void_p)
-downgrade = _of_grant("downgrade_start", c_int, c_void_p, c_void_p)
-give_back = _function("lock_give_back", c_int, c_void_p, c_char_p, c_uint64)
-release = _start("lock_release_under_start", c_char_p, c_uint64, c_uint64)
-proclaim = _start("proclaim_start", c_char_p, c_uint64, c_char_p, c_uint32)
-resign = _start("resign_start", c_char_p, c_uint64)
-leader = _start("leader_start", c_char_p)
-call = _start("call_v1", c_void_p)
-key_get = _start("key_get_start", c_char_p, c_size_t, c_uint32)
-key_put = _start("key_put_start_v2", c_char_p, c_size_t, c_char_p, c_size_t, c_void_p)
-key_delete = _start("key_delete_start_v2", c_char_p, c_size_t, c_void_p)
-keys_list = _start("keys_list_start_v1", c_void_p)
-transact = _start("transact_start", c_void_p, c_size_t)
-cluster_time = _start("time_start")
-decide = _start("decide_start", c_char_p, c_char_p, c_uint32)
-decided = _start("decided_start", c_char_p)
-forget = _start("forget_start", c_char_p, c_uint64)
-decisions = _start("decisions_start", c_char_p, c_char_p, c_uint32, c_bool)
+free = _function("free", None, c_void_p, source=_quick)
 
-# For locks, and for elections.
-_KINDS = ("lock", "election")
-check = [_start(kind + "_check_start", c_char_p, c_uint64) for kind in _KINDS]
-force_release = [_start(kind + "_force_release_start", c_char_p, c_uint64) for kind in _KINDS]
-holders = [_start(kind + "_holders_start", c_char_p) for kind in _KINDS]
-queue = [_start(kind + "_queue_start", c_char_p, c_uint64) for kind in _KINDS]
+agent_open = _function("python_open", c_int, POINTER(Options), c_void_p, c_char_p, c_void_p, c_char_p)
+agent_close = _function("agent_close", None, c_void_p)
+agent_free = _function("python_free", None, c_void_p)
+groups = _function("python_groups", c_uint32, c_void_p)
+run = _function("python_run", c_int, c_void_p, POINTER(Call), c_uint32)
+start = _function("python_run", c_int, c_void_p, POINTER(Call), c_uint32, source=_quick)  # with a wait of 0
+reuse = _function("python_reuse", c_int, c_void_p, POINTER(Call), source=_quick)
+end = _function("agent_end", c_int, c_void_p, c_uint64, source=_quick)
+detach = _function("python_detach", c_int, c_void_p, c_uint64)
+check = _function("agent_check", c_int, c_void_p, c_uint64, source=_quick)
+token = _function("agent_token", c_uint64, c_void_p, c_uint64, source=_quick)
+remaining_ms = _function("agent_remaining_ms", c_uint64, c_void_p, c_uint64, source=_quick)
+give_back = _function("agent_give_back", None, c_void_p, c_uint64, source=_quick)
+lease = _function("python_lease", c_uint64, c_void_p, c_uint64, source=_quick)
+separate = _function("python_separate", None, c_void_p, c_uint32, c_uint64, source=_quick)
+lost_name = _function("python_lost_name", c_uint32, c_void_p, c_uint64, source=_quick)
+lock_kept = _function("python_kept", c_uint64, c_void_p, c_uint32, c_char_p, c_uint64, source=_quick)
+read = _function("agent_read", None, c_void_p, c_uint64, c_size_t, source=_quick)
+trim = _function("python_trim", None, c_void_p, source=_quick)
+revoke_idle = _function("python_revoke_idle", None, c_void_p)
+use_watchdog = _function("agent_use_watchdog", c_int, c_void_p, c_uint64)
+alive = _function("agent_alive", None, c_void_p)
+problem = _function("python_problem", None, c_void_p, c_uint32, c_char_p)
+counter = _function("agent_counter", c_uint64, c_void_p, c_uint32)
 
 # From libc. Green threads replace the functions of `os`.
 eventfd, eventfd_read, eventfd_write = library.eventfd, library.eventfd_read, library.eventfd_write
@@ -277,7 +211,7 @@ class Answer(NamedTuple):
     version: int = 0
     detail: int = 0  # of an event: what happened. Of a result: `ours` or `succeeded`
     read_at: int = 0  # `index`
-    total: int = 0  # `count`
+    total: int = 0  # `count`. Of an event: its `bytes`
     next: int = 0
     sum: int = 0
     ttl_ms: int = 0
@@ -287,8 +221,8 @@ class Answer(NamedTuple):
     reason: bytes | None = None
     step: int = NO_STEP
     more: bool = False
-    grant: tuple[int, int] = (0, 0)  # its handle and id
-    group: int = 0  # set by the receiver
+    group: int = 0
+    is_notice: bool = False  # it is not the result of a call
 
 
 def _value(of: Any) -> bytes:
@@ -322,14 +256,18 @@ def _items(r: Result) -> list[Item]:
     return [_place(b"", claim, None) for claim in r.claims[:count]]
 
 
-def _result(context: int, r: Result) -> Answer:
-    grant, renewed = r.grant, r.renewed_high << 64 | r.renewed_low
+def _result(context: int, r: Result, group: int = 0) -> Answer:
+    renewed = r.renewed_high << 64 | r.renewed_low
     first = context, r.status, b"", _value(r), r.revision, r.token, r.lease, r.version, r.ours or r.succeeded
     rest = r.index, r.count, r.next, r.sum, r.ttl_ms, r.remaining_ms, renewed, r.time_ms, r.reason, r.step, r.more
-    return Answer(_items(r), *first, *rest, (grant.handle, grant.id))
+    return Answer(_items(r), *first, *rest, group)
 
 
-# One queue serves all handles. It has no descriptor, and begins empty in a child process.
+def result_at(address: int, group: int) -> Answer:
+    return _result(0, Result.from_address(address), group)
+
+
+# One queue serves all agents. It has no descriptor, and begins empty in a child process.
 queue_of_all = c_void_p()
 if _function("queue_open", c_int, c_void_p)(ctypes.byref(queue_of_all)) != 0:
     raise MemoryError("Cannot create the completion queue.")
@@ -352,7 +290,6 @@ def take(completion: c_void_p, wait_ms: int) -> Answer | None:
         return _result(c.context, c.result[0])
     if kind == _EVENT:
         e = c.event[0]
-        return Answer(
-            [], c.context, 0, e.name[: e.name_length], _value(e), e.revision, e.token, e.lease, e.version, e.what
-        )
-    return Answer([], c.context, c.status, revision=c.revision, token=c.grant.token, grant=(c.grant.handle, c.grant.id))
+        event = e.name[: e.name_length], _value(e), e.revision, e.token, e.lease, e.version, e.what
+        return Answer([], c.context, 0, *event, total=c.bytes, is_notice=True)
+    return Answer([], c.context, c.status, revision=c.revision, is_notice=True)

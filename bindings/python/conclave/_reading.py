@@ -2,13 +2,14 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 import os
 from typing import Any, NamedTuple
 
 from . import _native
-from ._connection import Link
+from ._connection import Link, lease_id
 from ._errors import NotFound, invalid
-from ._values import Key, Keys, LeaseId, Name, decode_text, encode_name, in_range
+from ._values import Key, Keys, Name, decode_text, encode_name, in_range
 
 
 def end_of(function: Any, name: bytes) -> bytes:
@@ -27,7 +28,7 @@ def shared_prefix(start: bytes, end: bytes) -> bytes:
 
 def _key(item: _native.Item, group: int) -> Key:
     name, value, version, revision, lease, created, _, _ = item
-    key = Key(decode_text(name), value, version, revision, lease and LeaseId(lease, group))
+    key = Key(decode_text(name), value, version, revision, lease and lease_id(lease, group))
     key.created = created
     return key
 
@@ -39,14 +40,13 @@ def _timed_key(item: _native.Item, group: int, now_ms: int) -> Key:
 
 
 async def _time_ms(link: Link, where: bytes | int) -> int:
-    return (await link.request(_native.cluster_time, where, reads=True)).time_ms
+    return (await link.request(_native.TIME, where, reads=True)).time_ms
 
 
 async def get(link: Link, name: Name) -> Key | None:
     """Reads a key. None: it does not exist."""
-    encoded = encode_name(name)
     try:
-        answer = await link.request(_native.key_get, encoded, encoded, len(encoded), 0, reads=True)
+        answer = await link.read(_native.GET, encode_name(name))
     except NotFound:
         return None
     return _key(answer.items[0], answer.group)
@@ -55,7 +55,7 @@ async def get(link: Link, name: Name) -> Key | None:
 async def key_remaining(link: Link, name: Name) -> float | None:
     """Reads after what time a key expires. None: it has no TTL. Raises NotFound."""
     encoded = encode_name(name)
-    item = (await link.read(_native.key_get, encoded, len(encoded), _native.NO_VALUES | _native.DEADLINE)).items[0]
+    item = (await link.read(_native.GET, encoded, flags=_native.NO_VALUES | _native.DEADLINE)).items[0]
     return _timed_key(item, 0, await _time_ms(link, encoded)).ttl if item[-2] else None
 
 
@@ -72,13 +72,12 @@ class Query(NamedTuple):
 
 
 async def _page(link: Link, group: int, query: Query, after: bytes, most: int) -> _native.Answer:
-    name, end = query.name, query.end
+    flags = (_native.NO_VALUES if query.names_only else 0) | (0 if query.end is None else _native.RANGE)
+    ask = functools.partial(link.request, reads=True, flags=flags, permits=most)
     if query.of_decisions:
-        page = await link.request(_native.decisions, group, name, after, most, query.names_only, reads=True)
+        page = await ask(_native.DECISIONS, group, query.name, after)
         return page._replace(more=0 < len(page.items) < page.total)
-    options = _native.ListOptions(name=name, name_length=len(name), end=end, end_length=len(end or b""), most=most)
-    options.after, options.after_length, options.flags = after, len(after), query.names_only and _native.NO_VALUES
-    return await link.request(_native.keys_list, group, ctypes.byref(options), reads=True)
+    return await ask(_native.LIST, group, query.name, query.end or b"", after=after, after_length=len(after))
 
 
 async def list_group(link: Link, group: int, query: Query) -> Keys:

@@ -10,7 +10,7 @@ import ctypes
 import functools
 from typing import Awaitable, Callable
 
-from . import _keys, _reading, _native, txn
+from . import _keys, _leases, _reading, _native, txn
 from ._connection import Link
 from ._errors import Busy, Compacted, Conflict, Error, LockLost, NotFound, Unavailable, UnknownOutcome
 from ._events import Subscription
@@ -34,7 +34,7 @@ async def _check_until(link: Link, name: str, prefix: bool, end: float | None, c
         changed.resolve(None)
 
     await link.connect()
-    with contextlib.closing(Subscription(link, "key", encode_text(name), prefix, 0, receive)) as subscription:
+    with contextlib.closing(Subscription(link, "key", encode_text(name), prefix, receive)) as subscription:
         while not ended:
             changed = Pending()
             if found := await condition():
@@ -294,10 +294,10 @@ async def take_rate(link: Link, name: str, count: int, interval: float, *, wait:
     permit.wait = wait
     try:
         await permit.begin()
-        await link.request(_native.lease_keepalive, permit.group, permit.number)  # the interval begins here
+        await _leases.renew_lease(link, permit)  # the interval begins here
         permit.detach()
     finally:
-        permit.end()
+        permit.drop()
 
 
 class Guard:

@@ -1,12 +1,13 @@
 """Translates tokens, and the parts of conclave.txn, into the steps of the library."""
 from __future__ import annotations
 
+import contextlib
 import ctypes
-from typing import NamedTuple, Sequence
+from typing import Iterator, NamedTuple, Sequence
 
 from . import _native, _reading
 from ._connection import Link
-from ._errors import InvalidArgument, LockLost, invalid
+from ._errors import Error, InvalidArgument, LockLost, UnknownOutcome, invalid
 from ._grants import AnyLease, Grant, Token, grant_of, lease_for
 from ._values import LARGE_BYTES_MAX, LONG_TTL_S_MAX, decode_text, encode_name, encode_value, in_int64, in_range, to_ms
 from .txn import Action, Comparison, Unchanged
@@ -17,7 +18,6 @@ _RELATIONS = ("==", "!=", "<", ">")
 _FENCES = {"lock": _native.IF_LOCK, "exclusive": _native.IF_EXCLUSIVE, "leader": _native.IF_LEADER}
 _COMPARISONS = {"version": _native.IF_VERSION, "revision": _native.IF_MODIFIED, "value": _native.IF_VALUE}
 _BY_NAME = {"get": _native.DO_GET, "delete": _native.DO_DELETE}
-_ENDED = _native.Grant()  # it never holds
 
 
 class Step(NamedTuple):
@@ -30,7 +30,8 @@ class Step(NamedTuple):
     flags: int = 0
     tag: int = 0
     part: object = None  # the condition that it comes from
-    native_grant: _native.Grant | None = None  # for IF_GRANT, which sends nothing else
+    item: int = 0  # for IF_GRANT, which sends nothing else. 0 never holds
+    compared: Grant | None = None  # whose token it compares as a number
     held_as: int | None = None  # the kind of its grant when the write began
 
     @property
@@ -38,10 +39,10 @@ class Step(NamedTuple):
         return self.kind == _native.IF_GRANT or self.kind in _FENCES.values()
 
     def native(self) -> _native.Step:
-        if self.native_grant:
-            return _native.Step(self.kind, self.flags, number=ctypes.addressof(self.native_grant))
+        if self.kind == _native.IF_GRANT:
+            return _native.Step(self.kind, self.flags, number=self.item)
         texts = self.name, len(self.name), self.value, len(self.value)
-        return _native.Step(self.kind, self.flags, self.tag, self.mode, *texts, self.number, self.amount)
+        return _native.Step(self.kind, self.flags, self.mode, self.tag, *texts, self.number, self.amount)
 
     def group(self, link: Link) -> int:
         if self.kind in (_native.DO_DELETE_PREFIX, _native.DO_DELETE_ALL):
@@ -69,12 +70,29 @@ def group_of(link: Link, steps: list[Step]) -> int:
 
 
 def _fence(link: Link, grant: Grant, name: bytes, token: int, part: object) -> Step:
-    kind, native_grant = _native.IF_GRANT, grant.fence_for(link, name, token)
-    if not native_grant and (grant.is_inherited or not grant.allow_token_fence()):
-        native_grant = _ENDED
-    elif not native_grant:
-        kind = _FENCES["leader" if grant.election else "exclusive" if grant.kind == _native.EXCLUSIVE else "lock"]
-    return Step(kind, name, number=token, part=part, native_grant=native_grant, held_as=grant.kind)
+    fence = Step(_native.IF_GRANT, name, number=token, part=part, held_as=grant.kind)
+    if (item := grant.fence_for(link, name, token)) or grant.is_inherited or not grant.begin_token_fence():
+        return fence._replace(item=item)
+    kind = _FENCES["leader" if grant.election else "exclusive" if grant.kind == _native.EXCLUSIVE else "lock"]
+    return fence._replace(kind=kind, compared=grant)
+
+
+@contextlib.contextmanager
+def writing(conditions: list[Step]) -> Iterator[None]:
+    """Around a write: tells the grants in its conditions if it has got a final answer."""
+
+    def settle() -> None:
+        for step in conditions:
+            if step.compared:
+                step.compared.end_token_fence()
+
+    try:
+        yield
+    except Error as error:
+        if not isinstance(error, UnknownOutcome):
+            settle()
+        raise
+    settle()
 
 
 def _comparison(link: Link, part: Comparison) -> Step:
@@ -90,7 +108,7 @@ def _comparison(link: Link, part: Comparison) -> Step:
     if part.what != "leader" and (grant := grant_of(operand)) and not grant.election:
         fence = _fence(link, grant, name, operand, part)
         is_false = part.what == "exclusive" and grant.kind != _native.EXCLUSIVE
-        return fence._replace(kind=_native.IF_GRANT, native_grant=_ENDED) if is_false else fence
+        return fence._replace(kind=_native.IF_GRANT, item=0) if is_false else fence
     return Step(_FENCES[part.what], name, number=in_range("token", operand, 1), part=part)
 
 

@@ -44,8 +44,9 @@ async def _run(
     gets = [action.what == "get" for action in success + failure]
     takes = any(gets) and not all(gets)
     try:
-        with plain_numbers_explained(*(action.lease for action in success + failure)):
-            return await link.request(_native.transact, group, _steps.native(steps), count, takes=takes, began=began)
+        with _steps.writing(conditions), plain_numbers_explained(*(action.lease for action in success + failure)):
+            array = _steps.native(steps)
+            return await link.request(_native.TRANSACT, group, steps=array, step_count=count, takes=takes, began=began)
     except (Conflict, NotFound, Mismatch, Full, Denied, LockLost, InvalidArgument) as error:
         _explain(error, steps, len(conditions), count - len(failure))
         raise

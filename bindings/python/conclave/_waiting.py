@@ -1,4 +1,4 @@
-"""How the program waits for the worker, and how the worker calls the program: in a thread, a green thread or a task."""
+"""How the program runs operations and waits, and how the worker calls it: in a thread, a green thread or a task."""
 from __future__ import annotations
 
 import _thread
@@ -7,21 +7,25 @@ import atexit
 import contextlib
 import functools
 import inspect
+import math
 import os
 import sys
 import threading
 import time
-from typing import Any, Awaitable, Callable
+from typing import Any, Awaitable, Callable, Coroutine
 
 from . import _native
+from ._calls import Call, ForWorker
 from ._errors import Error, UnknownOutcome
-from ._green import current_hub
+from ._green import Hub, current_hub
 from ._worker import Callback, T, Task, Work, allocate_lock, start_thread, thread_id, worker
 
 # A caller looks up this often. It then runs the handler of a signal that went to another thread, and notices a fork.
 _LOOK_UP_S = 1.0
 # For all threads together. Thousands that want the GIL each second would keep it from the worker for minutes.
 _LOOK_UPS_PER_S = 200
+# For this long, a thread waits in the library, where it receives its own answer. It may miss a signal there.
+_IN_LIBRARY_MS = 50
 _EXIT_S = 1.0
 _THREAD_START_S = 0.25
 _callback_tasks: set[asyncio.Future[Any]] = set()  # a loop has only weak references to them
@@ -38,17 +42,58 @@ def _thread_event() -> tuple[Callback, Callable[[float], object]]:
     return lock.release, functools.partial(lock.acquire, True)
 
 
-def _thread_look_up_s() -> float:
+def _look_up_s(hub: Hub | None) -> float:
     """Only the main thread runs the handlers of signals, so the others can look up less often."""
-    if thread_id() == threading.main_thread().ident:
+    if hub or thread_id() == threading.main_thread().ident:
         return _LOOK_UP_S
     return max(_LOOK_UP_S, _thread._count() / _LOOK_UPS_PER_S)
 
 
-def block(work: Work[T]) -> T:
-    """Runs a coroutine on the worker. If an exception ends the wait, the coroutine is cancelled."""
+def _check_can_wait() -> None:
     if not can_wait():
         raise Error("This destructor cannot wait for the cluster: use `with`, `finally` or atexit instead.", "closed")
+
+
+def _check_not_forked(process: int) -> None:
+    if process != os.getpid():
+        raise UnknownOutcome("The process has forked during this call, and the parent completes it.", "unknown")
+
+
+def _block_for(call: Call | ForWorker[T]) -> T | None:
+    if isinstance(call, ForWorker):
+        return block(call.work)
+    hub, process = current_hub(), worker.process
+    call.start(0 if hub else _IN_LIBRARY_MS)
+    if call.answer:
+        return None
+    call.wake, wait = hub.event() if hub else _thread_event()
+    while not call.answer and (left := math.inf if call.deadline is None else call.deadline - time.monotonic()) > 0:
+        _check_not_forked(process)
+        wait(min(left, _look_up_s(hub)))
+    return None
+
+
+def run(work: Work[T]) -> T:
+    """Runs the coroutine of an operation in this thread or green thread. It gets the exceptions that end its waits."""
+    _check_can_wait()
+    coroutine = work()
+    try:
+        awaited = coroutine.send(None)
+        while True:
+            try:
+                outcome = _block_for(awaited)
+            except BaseException as error:
+                awaited = coroutine.throw(error)
+            else:
+                awaited = coroutine.send(outcome)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+
+
+def block(work: Work[T]) -> T:
+    """Runs a coroutine on the worker. If an exception ends the wait, the coroutine is cancelled."""
+    _check_can_wait()
     hub = current_hub()
     wake, wait = hub.event() if hub else _thread_event()
     process, task = os.getpid(), Task(work)
@@ -56,7 +101,7 @@ def block(work: Work[T]) -> T:
     try:
         worker.post(task.start)
         while not task.done and process == os.getpid():
-            wait(_LOOK_UP_S if hub else _thread_look_up_s())
+            wait(_look_up_s(hub))
     except BaseException:
         if process == os.getpid():
             worker.post(task.cancel)
@@ -64,8 +109,7 @@ def block(work: Work[T]) -> T:
             worker.post(wake)
             wait(_LOOK_UP_S)  # until then, the library would send a change again
         raise
-    if process != os.getpid():
-        raise UnknownOutcome("The process has forked during this call, and the parent completes it.", "unknown")
+    _check_not_forked(process)
     return task.result()
 
 
@@ -92,6 +136,38 @@ def _waker(future: asyncio.Future[Any]) -> Callback:
             future.get_loop().call_soon_threadsafe(set_woken)
 
     return wake
+
+
+async def _suspend_for(call: Call) -> None:
+    loop = asyncio.get_running_loop()
+    woken = _Woken(loop=loop)
+    woken.on_cancel = call.close
+    wake = call.wake = _waker(woken)
+    call.start()
+    if call.refused:
+        return
+    timer = None if call.deadline is None else loop.call_later(call.deadline - time.monotonic(), wake)
+    try:
+        await woken
+    finally:
+        if timer:
+            timer.cancel()
+
+
+async def run_async(coroutine: Coroutine[Any, Any, T]) -> T:
+    """run() for asyncio."""
+    try:
+        awaited = coroutine.send(None)
+        while True:
+            try:
+                outcome = await (_suspend_for(awaited) if isinstance(awaited, Call) else suspend(awaited.work))
+            except BaseException as error:
+                awaited = coroutine.throw(error)
+            else:
+                awaited = coroutine.send(outcome)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
 
 
 async def suspend(work: Work[T]) -> T:
@@ -164,7 +240,7 @@ class Origin:
 
 @atexit.register
 def _flush() -> None:
-    """Lets the worker send what was posted last, such as the end of a wait after Ctrl-C."""
+    """Lets the worker do what was posted last, and revoke the leases that no lock uses."""
     if worker.started:
         wake, wait = _thread_event()
         for callback in list(worker.at_exit):

@@ -20,17 +20,15 @@ class Watchdog:
     A sign shows that the worker gets the GIL, and that each event loop or hub that holds a lease runs its callbacks.
     """
 
-    def __init__(self, handles: ctypes.c_void_p, limit_ms: int, alive_in: set[int]) -> None:
+    def __init__(self, agent: ctypes.c_void_p, limit_ms: int, alive_in: set[int]) -> None:
         """alive_in: the processes that have called alive()."""
-        self.give_sign = functools.partial(_native.watchdog, ctypes.byref(handles), limit_ms)  # in any thread
+        self.give_sign = functools.partial(_native.alive, agent)  # in any thread
         self._interval, self._alive_in = limit_ms / 4000, alive_in
         self._loops: dict[Pending[None], Loop] = {}  # by the end of their lease
         self._unanswered: set[Loop] = set()
         self._timer = 0
         self._stopped = False
-
-    def start(self) -> None:
-        self.give_sign()
+        _native.use_watchdog(agent, limit_ms)
         self._ask()
 
     def stop(self) -> None:

@@ -1,7 +1,7 @@
-"""The worker: one thread that runs all operations of the package, as coroutines.
+"""The worker: one thread that takes the agents' completions from their queue, and hands them to their calls.
 
-It takes the library's completions from their queue, and only it changes connections, leases and watches. The
-program's threads merely post to that queue and wait (_waiting.py), so they hold no mutex. A signal handler or a
+It also runs the coroutines that share state: those that connect, watch, wait for a recipe or fill the cache. The
+program's threads post these to the queue and wait (_waiting.py), so they hold no mutex. A signal handler or a
 destructor can therefore interrupt them anywhere, and can call the package itself. Handlers never run on the worker.
 
 The worker is a thread of the system, even if gevent or eventlet have patched `threading`. So code that runs on it
@@ -116,7 +116,7 @@ class Task(Pending[T]):
         super().__init__()
         self._work = work
         self._coroutine: Coroutine[Any, Any, T] | None = None
-        self._awaited: Pending[Any] | None = None
+        self._awaited: Any = None  # a Pending or a Call
 
     def start(self) -> Task[T]:
         self._step()
@@ -137,7 +137,6 @@ class Task(Pending[T]):
         if self.done:
             return
         self._awaited = None
-        outer, worker.running = worker.running, self
         try:
             self._coroutine = self._coroutine or self._work()
             awaited = self._coroutine.throw(error) if error else self._coroutine.send(None)
@@ -148,25 +147,22 @@ class Task(Pending[T]):
         else:
             self._awaited = awaited
             awaited.then(self._step)
-        worker.running = outer
 
 
-async def until(pending: Pending[Any], deadline: float | None, *others: Pending[Any]) -> bool:
-    """Waits for one of these outcomes, at most until this time of time.monotonic(). False: none is there yet."""
+async def until(pending: Pending[Any], deadline: float | None) -> bool:
+    """Waits for an outcome, at most until this time of time.monotonic(). False: it is not there yet."""
     if pending.done:
         return True
     either: Pending[None] = Pending()
     wake = functools.partial(either.resolve, None)
     timer = 0 if deadline is None else worker.start_timer(deadline, wake)
-    for each in pending, *others:
-        each.then(wake)
+    pending.then(wake)
     try:
         await either
     finally:
-        for each in pending, *others:
-            each.forget(wake)
+        pending.forget(wake)
         worker.stop_timer(timer)
-    return pending.done or any(other.done for other in others)
+    return pending.done
 
 
 class Worker:
@@ -178,7 +174,6 @@ class Worker:
         self.at_stop: set[Callback] = set()
         self.awaited_threads: set[object] = set()  # a key for each thread whose post the worker must still take
         self.stopped = False
-        self.running: Task[Any] | None = None
         self._tell_stop: Callback | None = None
         self._thread: dict[str, int] = {}
         self._completion = ctypes.c_void_p()
@@ -227,17 +222,32 @@ class Worker:
         self._posted[context] = callback
         _native.post(context, None)
 
-    def when_collected(self, thing: object, callback: Callback) -> None:
-        """Lets the worker call this when `thing` is gone.
+    def when_collected(self, thing: object, callback: Callback) -> int:
+        """Lets the worker call this when `thing` is gone. Returns a number for withdraw().
 
         No Python code runs in the thread that drops the last reference, so no signal can prevent it.
         """
         if self.stopped:
-            return
+            return 0
         self._notice_fork()
         context = next(self._numbers)
         self._posted[context] = callback
         self._references[context] = weakref.ref(thing, functools.partial(_native.post, context))
+        return context
+
+    def withdraw(self, context: int) -> None:
+        self._references.pop(context, None)
+        self._posted.pop(context, None)
+
+    def new_context(self) -> int:
+        return next(self._numbers)
+
+    def register(self, context: int, receiver: Callable[[Answer], object]) -> None:
+        """The worker passes the completions with this context to `receiver`."""
+        self._receivers[context] = receiver
+
+    def unregister(self, context: int) -> None:
+        self._receivers.pop(context, None)
 
     def stop(self) -> None:
         """Calls `at_stop` on the worker, and waits for its end. Nothing is posted afterwards."""
@@ -250,15 +260,6 @@ class Worker:
         self._references.clear()
 
     # For the worker itself.
-
-    def register(self, receiver: Callable[[Answer], object]) -> int:
-        """Returns the context for callbacks of the library whose completions go to `receiver`."""
-        context = next(self._numbers)
-        self._receivers[context] = receiver
-        return context
-
-    def unregister(self, context: int) -> None:
-        self._receivers.pop(context, None)
 
     def start_timer(self, deadline: float, callback: Callback) -> int:
         timer = next(self._numbers)
@@ -282,7 +283,7 @@ class Worker:
                 self.ready.append(functools.partial(receiver, answer))
             elif callback := self._posted.get(answer.context):
                 self.ready.append(callback)
-                del self._posted[answer.context]
+                self._posted.pop(answer.context, None)
                 self._references.pop(answer.context, None)
             self._completion.value = None
 

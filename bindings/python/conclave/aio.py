@@ -18,8 +18,9 @@ from ._connection import Link
 from ._events import Events, Leaders, State, Stream
 from ._grants import Lease, Token
 from ._hold import AsyncHold
+from ._kept import is_time_to_yield
 from ._values import Event, Key, Leader, Name, Space
-from ._waiting import suspend
+from ._waiting import run_async, suspend
 from ._worker import T
 
 P = ParamSpec("P")
@@ -75,7 +76,7 @@ def _awaiting(
     operation: Callable[Concatenate[Link, P], Coroutine[Any, Any, T]]
 ) -> Callable[Concatenate[Client, P], Coroutine[Any, Any, T]]:
     async def method(self: Client, /, *arguments: P.args, **options: P.kwargs) -> T:
-        return await suspend(lambda: operation(self._connection.link(), *arguments, **options))
+        return await run_async(operation(self._connection.link(), *arguments, **options))
 
     return documented_as(operation, method)
 
@@ -115,7 +116,7 @@ class Client(BaseClient[AsyncHold[Token], AsyncHold[Lease]]):
 
     async def get_cached(self, /, name: str, *, wait: float | None = None, ttl: float = 5) -> Key | None:
         """Like get(), but needs no packet until a client calls put_cached(). `wait` and `ttl` are those of its lock."""
-        if not _cache.is_time_to_yield() and (entry := _cache.look_up(self._connection.present, name, wait, ttl)):
+        if not is_time_to_yield() and (entry := _cache.look_up(self._connection.present, name, wait, ttl)):
             return entry.key
         return await suspend(lambda: _cache.get_cached(self._connection.link(), name, wait, ttl))
 
