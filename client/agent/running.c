@@ -107,7 +107,7 @@ static void expire_parked(struct agent_group *group, const char *reason) {
 // ---------------------------------------------------------------- starting and ending
 
 // The release has succeeded, and a lease that was not revoked expires.
-static void on_revoked(void *context, const struct conclave_result *answer) {
+static void on_lease_ended(void *context, const struct conclave_result *answer) {
     on_done(context, &(struct conclave_result){.status = CONCLAVE_OK});
 }
 
@@ -116,7 +116,7 @@ static bool revoke_after_release(struct agent_item *item, enum conclave_status s
     struct agent_lease *lease = item->lease; // only a release has one here
     return lease && item->agent->is_extended && status == CONCLAVE_OK && lease->sole &&
            !lease->pooled && lease->state == AGENT_LEASE_OPEN &&
-           agent_pool_revoke(lease, on_revoked, item) == CONCLAVE_OK;
+           agent_pool_revoke(lease, on_lease_ended, item) == CONCLAVE_OK;
 }
 
 // The caller of an extended agent also learns which fence has failed, and why a name was lost.

@@ -85,6 +85,24 @@ class Pool(unittest.TestCase):
             _waiting.block(self.nothing)
             self.assertTrue(any(taken))
 
+    def test_the_worker_does_not_overtake_the_end_of_an_async_block(self):
+        """It would release the lock without waiting, and so hide a loss."""
+
+        def choose(*arguments):
+            _waiting.block(self.nothing)
+            held.append(token.held)
+            return really_choose(*arguments)
+
+        async def main():
+            nonlocal token
+            async with self.lock() as token:
+                pass
+
+        token, held, really_choose = None, [], conclave.Hold._choose
+        with mock.patch.object(conclave.Hold, "_choose", choose):
+            asyncio.run(main())
+        self.assertEqual((held, token.held), ([True], False))
+
     async def nothing(self):
         pass
 

@@ -76,7 +76,7 @@ class _Exit:
 
     A signal handler can raise an exception before the first line of __exit__, or after the last line of __enter__. No
     `finally` can catch these. But the statement looks up its exit function before it enters, and drops it however
-    it ends. So the worker also ends the lease when this function is gone.
+    it ends. So the worker also drops the lease when this function is gone.
     """
 
     def __init__(self, function: Callable[..., Any]) -> None:
@@ -220,7 +220,24 @@ class Hold(Generic[T]):
         finally:
             lease.drop()
 
-    async def __aexit__(self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None) -> None:
+    @inspect.markcoroutinefunction
+    def __aexit__(
+        self, kind: type[BaseException] | None, *_: object, own: list[Lease] | None = None
+    ) -> Coroutine[Any, Any, None]:
+        """The statement drops its exit function before it awaits the result. So the coroutine takes its place."""
+        if not own:
+            return self._exit_async(kind, own)
+        lease = own[-1]
+        try:
+            leaving = [self._exit_async(kind, own)]  # a traceback would keep a variable alive
+            earlier, lease.backstop = lease.backstop, worker.when_collected(leaving[0], lease.drop)
+            worker.withdraw(earlier)
+            return leaving.pop()
+        except BaseException:
+            lease.drop()
+            raise
+
+    async def _exit_async(self, kind: type[BaseException] | None, own: list[Lease] | None) -> None:
         lease = self._choose(own, kind)
         try:
             if self._pop(lease) and kind is not GeneratorExit and not await run_async(lease.end()) and kind is None:

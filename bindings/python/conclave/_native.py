@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import ctypes
 import functools
+import struct
 from ctypes import POINTER, c_bool, c_char_p, c_int, c_int64, c_size_t, c_uint8, c_uint16, c_uint32, c_uint64, c_void_p
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -141,7 +142,7 @@ class Event(ctypes.Structure):
 
 class Completion(ctypes.Structure):
     _fields_ = _fields(
-        "int kind status; size context; Result* result; Event* event; text name; u64 lease revision; Grant grant;"
+        "int kind status; size context; pointer result; Event* event; text name; u64 lease revision; Grant grant;"
         "u64 item; size bytes"
     )
 
@@ -256,15 +257,29 @@ def _items(r: Result) -> list[Item]:
     return [_place(b"", claim, None) for claim in r.claims[:count]]
 
 
-def _result(context: int, r: Result, group: int = 0) -> Answer:
-    renewed = r.renewed_high << 64 | r.renewed_low
-    first = context, r.status, b"", _value(r), r.revision, r.token, r.lease, r.version, r.ours or r.succeeded
-    rest = r.index, r.count, r.next, r.sum, r.ttl_ms, r.remaining_ms, renewed, r.time_ms, r.reason, r.step, r.more
-    return Answer(_items(r), *first, *rest, group)
+def _reader_of(names: str) -> struct.Struct:
+    """Reads these fields of a Result in one step, which is much faster than one by one. Pointers become numbers."""
+    layout, end = "=", 0
+    for field in (getattr(Result, name) for name in names.split()):
+        code = "q" if field.type is c_int64 else {1: "?", 4: "I", 8: "Q"}[field.byte_size]
+        layout, end = f"{layout}{field.offset - end}x{code}", field.offset + field.byte_size
+    return struct.Struct(layout)
 
 
-def result_at(address: int, group: int) -> Answer:
-    return _result(0, Result.from_address(address), group)
+_NUMBERS = _reader_of(
+    "status lease ttl_ms remaining_ms renewed_low renewed_high token index revision version sum ours succeeded "
+    "value_length listed count next holder time_ms reason step more"
+)
+
+
+def result_at(address: int, group: int = 0, context: int = 0) -> Answer:
+    r = Result.from_address(address)
+    status, lease, ttl_ms, left_ms, low, high, token, index, revision, version, total, *rest = _NUMBERS.unpack_from(r)
+    ours, succeeded, length, listed, count, following, holder, time_ms, reason, step, more = rest
+    items, value = _items(r) if listed or holder else [], _value(r) if length else b""
+    first = items, context, status, b"", value, revision, token, lease, version, ours or succeeded, index, count
+    last = following, total, ttl_ms, left_ms, high << 64 | low, time_ms, r.reason if reason else None, step, more
+    return tuple.__new__(Answer, (*first, *last, group, False))
 
 
 # One queue serves all agents. It has no descriptor, and begins empty in a child process.
@@ -287,7 +302,7 @@ def take(completion: c_void_p, wait_ms: int) -> Answer | None:
     if (kind := c.kind) == _POST:
         return Answer([], c.context)
     if kind == _DONE:
-        return _result(c.context, c.result[0])
+        return result_at(c.result, 0, c.context)
     if kind == _EVENT:
         e = c.event[0]
         event = e.name[: e.name_length], _value(e), e.revision, e.token, e.lease, e.version, e.what

@@ -27,6 +27,12 @@ enum conclave_status conclave_lease_open_start(conclave_t *handle,
     return CONCLAVE_OK;
 }
 
+enum conclave_status conclave_lease_adopt_start(conclave_t *handle, uint64_t lease,
+                                                const struct conclave_lease_options *options,
+                                                conclave_done_fn done, void *context) {
+    return conclave_lease_open_start(handle, options, done, context);
+}
+
 enum conclave_status conclave_lease_close_start(conclave_t *handle, uint64_t lease,
                                                 conclave_done_fn done, void *context) {
     played.leases--;
