@@ -84,7 +84,7 @@ async def list_group(link: Link, group: int, query: Query) -> Keys:
     found, after, limit = Keys(), query.after, query.limit
     now_ms = None if query.end is None else await _time_ms(link, group)
     while limit is None or len(found) < limit:
-        page = await _page(link, group, query, after, 0 if limit is None else min(limit - len(found), 2**16 - 1))
+        page = await _page(link, group, query, after, 0 if limit is None else min(limit - len(found), 2**32 - 1))
         if found.revision is None:
             found.revision, found.total = page.read_at, page.total
         found += (_key(item, group) if now_ms is None else _timed_key(item, group, now_ms) for item in page.items)
