@@ -29,9 +29,17 @@ uint32_t conclave_python_groups(const conclave_agent_t *agent) {
 
 // ---------------------------------------------------------------- calls
 
-enum conclave_status conclave_python_run(conclave_agent_t *agent, struct conclave_python_call *call,
-                                         uint32_t wait_ms) {
-    return conclave_agent_run(agent, &call->call, wait_ms, &call->receipt, &call->result);
+int conclave_python_run(conclave_agent_t *agent, struct conclave_python_call *call,
+                        uint32_t wait_ms) {
+    enum conclave_status status =
+        conclave_agent_run(agent, &call->call, wait_ms, &call->receipt, &call->result);
+    bool is_of_lock = call->call.operation == CONCLAVE_AGENT_ACQUIRE ||
+                      call->call.operation == CONCLAVE_AGENT_RELEASE;
+    if (!is_of_lock || !call->result || call->result->status != CONCLAVE_OK) return (int)status;
+    call->receipt.token = call->result->token;
+    conclave_free(call->result);
+    call->result = NULL;
+    return CONCLAVE_PYTHON_DONE;
 }
 
 enum conclave_status conclave_python_reuse(conclave_agent_t *agent,

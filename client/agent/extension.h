@@ -68,8 +68,11 @@ struct conclave_python_call {
     struct conclave_receipt receipt;
     const struct conclave_result *result;
 };
-enum conclave_status conclave_python_run(conclave_agent_t *agent, struct conclave_python_call *call,
-                                         uint32_t wait_ms); // conclave_agent_run()
+// conclave_agent_run(). If an acquire or a release has succeeded, it instead returns
+// CONCLAVE_PYTHON_DONE and sets receipt.token, because Python needs long to read a whole result.
+#define CONCLAVE_PYTHON_DONE (-1)
+int conclave_python_run(conclave_agent_t *agent, struct conclave_python_call *call,
+                        uint32_t wait_ms);
 enum conclave_status conclave_python_reuse(conclave_agent_t *agent,
                                            struct conclave_python_call *call);
 // Takes a completion, unless *next still has one. A result would be lost if ctypes had no memory to

@@ -22,6 +22,7 @@ if [ "${1:-}" = --from ]; then
     ended+='|the_end_of_a_block_asks_the_library|a_token_as_lease_is_a_fence'
     ended+='|a_wait_for_a_loss_asks_the_clock|a_token_stands_for_the_upgrade_.*|a_kept_lock_is_lost_while_.*'
     ended+='|the_lost_name_is_told_.*|the_timeout_counts_while_a_name_server_is_silent'
+    sed -i 's/def trace(frame, event, _):/&\n            del _/' "$work/tests/python/test_signals.py" # as the present one
     sed -i -E "s/def test_($ended)\(/def ended_\1(/" "$work"/tests/python/test_*.py
     rm "$work/tests/python/test_native.py" # it compares the package's inner structs with the headers
     # The changelog's upgrade step for scripts that make a new cluster.

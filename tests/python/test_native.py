@@ -1,4 +1,5 @@
 """The structs that the package declares, and those of the headers."""
+
 import ctypes
 import re
 import subprocess
@@ -9,7 +10,7 @@ from conclave import _native
 
 STRUCTS = {"Options": "agent_options", "Step": "agent_step", "Call": "python_call"}
 FIELDS = {"renewed_low": "renewed[0]", "renewed_high": "renewed[1]", "Step.tag": "reserved[0]"}
-FIELDS |= {"Call.started": "receipt.item", "Call.reused_token": "receipt.token", "Call.reason": "receipt.reason"}
+FIELDS |= {"Call.started": "receipt.item", "Call.granted": "receipt.token", "Call.reason": "receipt.reason"}
 FIELDS |= {"Call.group": "call.reserved", "Call.result": "result"}
 WHOLE = ("Claim", "Place", "Lease", "Entry", "TxnResult", "Step", "Grant", "Bytes", "Call", "Options")
 ROOT = Path(__file__).resolve().parents[2]

@@ -26,7 +26,8 @@ def at_each_step(work, handler):
     for step in range(10000):
         left = [step]
 
-        def trace(frame, event, _):
+        def trace(frame, event, result):
+            del result  # a real handler cannot keep a function's result alive through its traceback
             # asyncio swallows an exception in a callback of its loop, and forgets the callback.
             if not frame.f_code.co_filename.startswith(PACKAGE) or frame.f_code.co_name == "set_woken":
                 return None

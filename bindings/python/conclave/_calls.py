@@ -27,6 +27,7 @@ class Call:
     wake: Callback | None = None  # the worker calls it after it has set `answer`
     # Gets the other completions of a grant, lease or watch, on the worker. Such an item lasts until close().
     on_notice: Callable[[Answer], None] | None = None
+    is_released = False  # another call has ended the item
     detaches = False  # its end leaves the lease to expire
 
     def __init__(self, agent: ctypes.c_void_p, fields: _native.Call) -> None:
@@ -37,7 +38,10 @@ class Call:
         """wait_ms: the calling thread waits in the library for the answer, at most this long."""
         fields = self.fields
         worker.register(self._context, self._receive)
-        if status := (_native.run if wait_ms else _native.start)(self.agent, fields, wait_ms):
+        status = (_native.run if wait_ms else _native.start)(self.agent, fields, wait_ms)
+        if status == _native.RUN_DONE:
+            self.answer = Answer([], 0, 0, b"", b"", 0, fields.granted)
+        elif status:
             self.refused, self.answer = True, Answer([], status=status, reason=fields.reason)
         elif result := fields.result:
             try:
@@ -48,11 +52,12 @@ class Call:
     def reuse(self) -> int:
         """Instead of start(): returns the token of a kept lock. 0: nothing has happened."""
         worker.register(self._context, self._receive)
-        return 0 if _native.reuse(self.agent, self.fields) else int(self.fields.reused_token)
+        return 0 if _native.reuse(self.agent, self.fields) else int(self.fields.granted)
 
     def close(self) -> int:
         """Ends the item in any state, without waiting. Any thread may, and again. Returns the agent's status."""
-        status: int = (_native.detach if self.detaches else _native.end)(self.agent, self.fields.started)
+        end = _native.detach if self.detaches else _native.end
+        status: int = _native.NOT_HOLDER if self.is_released else end(self.agent, self.fields.started)
         worker.unregister(self._context)
         self.on_notice = None
         return status

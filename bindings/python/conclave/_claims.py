@@ -1,4 +1,5 @@
 """Questions about locks and elections. These coroutines become methods of the clients."""
+
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable

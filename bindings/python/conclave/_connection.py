@@ -1,4 +1,5 @@
 """The agent for one cluster, and the requests that operations await."""
+
 from __future__ import annotations
 
 import ctypes
@@ -303,8 +304,14 @@ class Link:
         """fields: of _native.Call. The link is connected."""
         if operation > _native.OP:
             operation, fields["kind"] = _native.REQUEST, operation - _native.OP
-        texts = 0, operation, fields.pop("flags", 0), 0, None, name, len(name), value, len(value)
-        return Call(self.agent, _native.Call(*texts, group=group, **fields))
+        native = _native.Call(operation=operation, **fields)
+        if name:  # each field that is set takes time
+            native.name, native.name_length = name, len(name)
+        if value:
+            native.value, native.value_length = value, len(value)
+        if group:
+            native.group = group
+        return Call(self.agent, native)
 
     def deadline(self, began: float | None) -> float | None:
         """For a request that has had to connect first, so that the library's own timeout would end too late."""

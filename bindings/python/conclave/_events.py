@@ -1,4 +1,5 @@
 """Watches and observers. The worker appends to their queue, and the program takes from it."""
+
 from __future__ import annotations
 
 import collections

@@ -3,6 +3,7 @@
 The agent has their state. Any thread may call these methods, unless they say otherwise. No mutex protects them, so
 each step can be repeated, and whoever ends a lease sets `_ending` first.
 """
+
 from __future__ import annotations
 
 import asyncio
@@ -370,6 +371,8 @@ class Grant(Lease):
     async def _give_back(self) -> None:
         if not self._has_keys or self._fields.get("delay_ms"):
             await self._request(_native.RELEASE)
+            if self._call:
+                self._call.is_released = True
             return
         # The end of the lease removes the keys and the grant in one step, so no successor finds the keys.
         flags, token = _native.ELECTION if self.election else 0, self.present_token()

@@ -3,6 +3,7 @@
 A kept lock outlives its block, so it can't have a lease of its own. Those with equal terms share one. The blocks of a
 kept lock also share its token, so only a Token object tells which block is meant.
 """
+
 from __future__ import annotations
 
 import asyncio

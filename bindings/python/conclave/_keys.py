@@ -1,4 +1,5 @@
 """Changes of keys, counters and decisions. These coroutines become methods of the clients."""
+
 from __future__ import annotations
 
 import re
@@ -100,7 +101,7 @@ async def put_sequential(link: Link, prefix: Name, value: Value, *, lease: AnyLe
         except LockLost:
             await delete(link, name)
             raise
-        except (Unavailable, UnknownOutcome):
+        except Unavailable, UnknownOutcome:
             pass  # it exists, and a loss would end it with its lease
     return decode_text(name)
 

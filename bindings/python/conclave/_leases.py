@@ -1,4 +1,5 @@
 """Leases by their numbers, such as those that the program renews itself. These coroutines become methods of clients."""
+
 from __future__ import annotations
 
 import array

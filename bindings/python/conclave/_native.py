@@ -1,4 +1,5 @@
 """The agent through ctypes (conclave/agent.h, client/agent/extension.h): structs, functions and completions."""
+
 from __future__ import annotations
 
 import ctypes
@@ -16,6 +17,7 @@ ERROR_BYTES, MESSAGE_BYTES = 256, 768
 ALL_MAX = 16
 LEASE_EXPIRED, NOT_HOLDER, WAIT_TIMEOUT, NOT_FOUND, FORCED, TIMEOUT, CLOSED = 5, 6, 8, 21, 24, 64, 65  # statuses
 EXCLUSIVE, SHARED, PERMIT, LEADERSHIP = range(4)
+RUN_DONE = -1  # instead of a status: see conclave_python_run()
 VOID_TOKEN = 1  # no grant has it
 KEEPALIVE_MAX = 128
 PUT_ANY, PUT_CREATE, PUT_REPLACE = range(3)
@@ -87,7 +89,7 @@ class Call(ctypes.Structure):
         "size value_length; text after; size after_length; text note; size note_length;"
         "u64 item lease token version revision; i64 addend; u64 ttl_ms margin_ms delay_ms wait_ms keep_ms;"
         "u32 kind policy permits priority space group; Bytes* more_names; size more_count; Step* steps;"
-        "size step_count; u64 started reused_token; text reason; pointer result"
+        "size step_count; u64 started granted; text reason; pointer result"
     )
 
 

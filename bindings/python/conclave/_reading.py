@@ -1,4 +1,5 @@
 """Reads keys, and lists of keys or decisions. Some of these coroutines become methods of the clients."""
+
 from __future__ import annotations
 
 import ctypes

@@ -1,4 +1,5 @@
 """A semaphore for the worker's coroutines."""
+
 from __future__ import annotations
 
 import collections

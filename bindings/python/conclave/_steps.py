@@ -1,4 +1,5 @@
 """Translates tokens, and the parts of conclave.txn, into the steps of the library."""
+
 from __future__ import annotations
 
 import contextlib

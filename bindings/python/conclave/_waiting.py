@@ -1,4 +1,5 @@
 """How the program runs operations and waits, and how the worker calls it: in a thread, a green thread or a task."""
+
 from __future__ import annotations
 
 import _thread
@@ -63,7 +64,8 @@ def _block_for(call: Call | ForWorker[T]) -> T | None:
     if isinstance(call, ForWorker):
         return block(call.work)
     hub, process = current_hub(), worker.process
-    call.start(0 if hub else _IN_LIBRARY_MS)
+    left_ms = _IN_LIBRARY_MS if call.deadline is None else max(int((call.deadline - time.monotonic()) * 1000), 0)
+    call.start(0 if hub else min(left_ms, _IN_LIBRARY_MS))
     if call.answer:
         return None
     call.wake, wait = hub.event() if hub else _thread_event()

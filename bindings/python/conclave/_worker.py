@@ -10,6 +10,7 @@ must not use that module, sleep or wait.
 If memory runs out, the worker pauses and calls the same callback again, so that no notice of a loss is dropped.
 Callbacks and receivers must therefore be repeatable.
 """
+
 from __future__ import annotations
 
 import _thread
@@ -208,8 +209,7 @@ class Worker:
         return bool(self._thread)
 
     def is_current(self) -> bool:
-        self._notice_fork()
-        return bool(self._thread.get("id") == thread_id())
+        return self._thread.get("id") == thread_id() and self.process == os.getpid()
 
     def post(self, callback: Callback) -> None:
         """Lets the worker call this, after all that was posted before."""
