@@ -57,6 +57,12 @@ static enum store_condition choose_condition(const struct store *store,
     return left != 0 && now != 0 && left != now ? STORE_MOVED : STORE_WHOLE;
 }
 
+bool condition_is_spotless(const struct store *store, const struct store_recovered *recovered) {
+    const struct hard_state_extension *more = &store->found.more;
+    return recovered->trouble[0] == 0 && more->magic != 0 && more->condition == STORE_WHOLE &&
+           store->found.hard_flags == 0 && more->identity == store->found.identity;
+}
+
 static uint64_t random_disk_id(const struct store_options *options) {
     uint64_t drawn = random_mix(options->random + RANDOM_STEP * (options->node + 1u));
     return drawn != 0 ? drawn : 1;
@@ -92,8 +98,7 @@ void condition_evaluate(struct store *store, struct store_recovered *recovered) 
     const struct store_options *o = &store->options;
     struct hard_state_extension *more = &store->more;
     *more = store->found.more;
-    more->identity =
-        store->disk->ops->identity != NULL ? store->disk->ops->identity(store->disk) : 0;
+    more->identity = store->found.identity;
     recovered->condition = choose_condition(store, recovered);
     if (recovered->condition == STORE_LOST) recovered->existed = true;
     if (!store->found.hard_known) recovered->term = store->shown.term;

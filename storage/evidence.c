@@ -10,7 +10,14 @@
 //
 // The floor is not known if the newest part of the log is missing, because its file is too short or
 // its sectors can't be read. Then the condition of the directory is STORE_LOST.
+//
+// After a crash, the evidence can be in any block: a device may have written the newest batch to the
+// wrong place. So only the mark of an orderly stop saves a start from reading all of them.
 #include "store_internal.h"
+
+// Nothing behind a final mark was acknowledged. But if both log-end and hard-state are old
+// copies, and the next batch is damaged too, the batch after it still shows that.
+#define NEAR_BYTES (STORE_BATCH_BYTES + STORE_BLOCK)
 
 static void note_entry(struct wal_shown *shown, uint64_t term, uint64_t index) {
     if (!is_later(term, index, shown->term, shown->index)) return;
@@ -86,14 +93,23 @@ static uint64_t note_remembered(struct store *store, uint32_t segment) {
     return seen->bytes;
 }
 
-// Notes all batches on the disk. It skips the records of valid batches, because a client's value
+// What this start has added to a file is all zeros.
+static uint64_t scan_end(const struct store *store, uint32_t segment, uint64_t from,
+                         enum evidence_scope scope) {
+    int64_t found = store->found.sizes[segment];
+    uint64_t end = min_u64(store->options.segment_bytes, found > 0 ? (uint64_t)found : 0);
+    if (scope == EVIDENCE_ALL) return end;
+    return min_u64(end, from + (segment == store->wal.current ? NEAR_BYTES : STORE_BLOCK));
+}
+
+// Notes the batches on the disk. It skips the records of valid batches, because a client's value
 // could look like a batch.
-static void scan_all_batches(struct store *store) {
+static void scan_batches(struct store *store, enum evidence_scope scope) {
     struct wal_batch_header header;
     for (uint32_t i = 0; i < store->options.segment_count; i++) {
         uint32_t bytes;
-        uint64_t from = note_remembered(store, i);
-        for (uint64_t offset = from; offset < store->options.segment_bytes; offset += bytes) {
+        uint64_t from = note_remembered(store, i), end = scan_end(store, i, from, scope);
+        for (uint64_t offset = from; offset < end; offset += bytes) {
             struct wal_position place = {i, offset};
             bytes = STORE_BLOCK;
             if (!wal_read_header(store, place, &header)) continue;
@@ -121,13 +137,13 @@ static bool lacks_marked_snapshot(const struct store *store) {
            is_later(mark->term, mark->index, wal->last_term, wal->last_index);
 }
 
-bool evidence_of_loss(struct store *store) {
+bool evidence_of_loss(struct store *store, enum evidence_scope scope) {
     const struct wal *wal = &store->wal;
     const struct log_end_block *mark = &store->end.mark;
     memset(&store->shown, 0, sizeof store->shown);
     note_entry(&store->shown, mark->term, mark->index);
     note_entry(&store->shown, store->snapshot.shown_term, store->snapshot.shown_index);
-    scan_all_batches(store);
+    scan_batches(store, scope);
     struct wal_position end = {wal->current, wal->offset};
     if (!log_end_fits(store, wal->boot_count, wal->durable) || lacks_snapshot(store) ||
         lacks_marked_snapshot(store) ||

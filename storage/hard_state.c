@@ -152,7 +152,9 @@ int hard_state_settle(struct store *store, const struct store_recovered *recover
     memcpy(&was, store->hard_block, sizeof was); // only used if both copies are equal
     fill_block(store, sequence, recovered->term, recovered->vote, flags);
     memcpy(&now, store->hard_block, sizeof now);
-    if (store->found.hard_same && memcmp(&was, &now, sizeof now) == 0) return 0;
+    // With a new sequence, the mark of the last stop is never final again.
+    bool outdates_mark = sequence > 1 && (store->end.mark.flags & LOG_END_FINAL);
+    if (store->found.hard_same && memcmp(&was, &now, sizeof now) == 0 && !outdates_mark) return 0;
     if (sequence > 1) fill_block(store, sequence + 1, recovered->term, recovered->vote, flags);
     return write_both(store, error);
 }

@@ -40,6 +40,14 @@ bool log_end_is_damaged(const struct store *store) {
     return store->found.bad_marks > 0 && store->found.more.magic != 0;
 }
 
+// An old copy of the file can have the mark of an earlier stop. But the start after that stop has
+// written a newer hard state, unless the node had only its first one: see hard_state_settle().
+bool log_end_is_final(const struct store *store) {
+    const struct log_end_block *mark = &store->end.mark;
+    return (mark->flags & LOG_END_FINAL) && store->found.bad_marks == 0 && store->found.hard_same &&
+           mark->hard_state == store->hard_sequence && store->hard_sequence > 1;
+}
+
 // Does a chain that ends with this batch reach the recorded end of the log?
 bool log_end_fits(const struct store *store, uint64_t boot_count, uint64_t sequence) {
     const struct log_end_block *mark = &store->end.mark;
@@ -109,7 +117,7 @@ int log_end_settle(struct store *store, char *error) { // at start: marks where 
     bool intact = store->found.bad_marks == 0;
     if (intact && mark->running == wal->boot_count && mark->sequence == wal->durable &&
         mark->hash == wal->last_hash && mark->hard_state == store->hard_durable &&
-        mark->snapshots >= store->snapshot.header.sequence && !(mark->flags & LOG_END_CLOSED))
+        mark->snapshots >= store->snapshot.header.sequence && mark->flags == 0)
         return 0;
     int32_t result = write_mark(store, 0);
     if (!intact && result == (int32_t)STORE_BLOCK) result = write_mark(store, 0); // the other copy
@@ -151,7 +159,10 @@ void log_end_landed(struct store *store, int32_t result) {
 void store_rest(struct store *store) { // at a stop: writes the last mark, and accepts no more
     const struct wal *wal = &store->wal;
     if (store->state != STORE_RUNNING || store->options.memory) return;
+    bool closed = wal->flight_first == wal->flight_last;
+    // An earlier release replaces the mark only if it is closed, or if this start has written a batch.
+    bool final = closed || wal->durable_end.boot_count == wal->boot_count;
     // If this fails, the next start only knows a little less.
-    (void)write_mark(store, wal->flight_first == wal->flight_last ? LOG_END_CLOSED : 0);
+    (void)write_mark(store, (closed ? LOG_END_CLOSED : 0) | (final ? LOG_END_FINAL : 0));
     store->state = STORE_FAILED;
 }

@@ -2,7 +2,9 @@
 // one. Several chains can be on the disk: the log, and remains of older batches. Recovery chooses
 // the right one and follows it to its end. evidence.c decides whether something is missing there.
 //
-// An undamaged disk is read once. Only the entries after the snapshot are read again, for the replay.
+// After a crash, an undamaged disk is read once. After an orderly stop, log-end says where the log
+// ends, so only the part that the snapshot does not cover is read. In both cases, the entries after
+// the snapshot are read again, for the replay.
 #include "store_internal.h"
 
 // Finds the next batch of a chain: at *place, or at the start of the next segment.
@@ -224,21 +226,59 @@ static void fit_memory_to_log(struct store *store) {
         while (exceeds_log_bytes(store) && 2ull * o->log_bytes <= most_bytes) o->log_bytes *= 2;
 }
 
-void wal_recover(struct store *store, struct store_recovered *recovered) {
-    struct wal *wal = &store->wal;
+// The newest segment that begins with an entry of the snapshot. Earlier segments are free.
+static uint32_t first_needed_segment(struct store *store) {
     struct wal_batch_header header;
+    uint32_t order[STORE_SEGMENTS_MAX] = {0};
+    for (uint32_t i = order_segments(store, order); i > 1; i--)
+        if (wal_read_header(store, (struct wal_position){order[i - 1], 0}, &header) &&
+            header.first_index <= store->snapshot.header.index)
+            return order[i - 1];
+    return order[0];
+}
+
+// Appends that were in flight at the stop may follow the mark.
+static bool ends_at_mark(const struct wal_chain *chain, const struct log_end_block *mark) {
+    if (chain->last == mark->sequence) return chain->log.last_hash == mark->hash;
+    return !(mark->flags & LOG_END_CLOSED) && chain->boot_count == mark->running &&
+           chain->last > mark->sequence && chain->last - mark->sequence <= STORE_IN_FLIGHT;
+}
+
+// After an orderly stop, a chain from the snapshot to the mark is the whole log. False: there is no
+// such chain, or there is a doubt of any kind.
+static bool recover_stopped_log(struct store *store, struct store_recovered *recovered) {
+    const struct log_end_block *mark = &store->end.mark;
+    uint64_t reached[STORE_SEGMENTS_MAX] = {0};
+    if (!log_end_is_final(store) || !condition_is_spotless(store, recovered)) return false;
+    struct wal_position first = {first_needed_segment(store), 0};
+    struct wal_chain chain = follow_chain(store, first, reached);
+    if (!chain.whole || !ends_at_mark(&chain, mark)) return false;
+    adopt_chain(store, &chain, recovered);
+    if (exceeds_memory(store) || evidence_of_loss(store, EVIDENCE_NEAR)) return false;
+    // The blocks that were not read can have torn batches of earlier starts.
+    store->shown.boot_count = max_u64(store->shown.boot_count, mark->running - 1);
+    return true;
+}
+
+static void recover_any_log(struct store *store, struct store_recovered *recovered) {
     uint64_t reached[STORE_SEGMENTS_MAX] = {0};
     struct wal_chain chain = find_chain(store, reached);
     adopt_chain(store, &chain, recovered);
-    if (evidence_of_loss(store) && store->snapshot.header.index > 0) {
+    if (evidence_of_loss(store, EVIDENCE_ALL) && store->snapshot.header.index > 0) {
         chain = find_chain_behind_damage(store, chain, reached);
         adopt_chain(store, &chain, recovered);
-        (void)evidence_of_loss(store);
+        (void)evidence_of_loss(store, EVIDENCE_ALL);
     }
     if (exceeds_memory(store)) {
         adopt_chain(store, &(struct wal_chain){0}, recovered);
-        (void)evidence_of_loss(store);
+        (void)evidence_of_loss(store, EVIDENCE_ALL);
     }
+}
+
+void wal_recover(struct store *store, struct store_recovered *recovered) {
+    struct wal *wal = &store->wal;
+    struct wal_batch_header header;
+    if (!recover_stopped_log(store, recovered)) recover_any_log(store, recovered);
     if (store->options.log_may_grow) fit_memory_to_log(store);
     struct wal_position end = {wal->current, wal->offset};
     if (store->shown.loss)

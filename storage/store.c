@@ -92,6 +92,8 @@ int store_open(void *memory, const struct store_options *options, struct store *
     if (result == 0) result = members_open(store, recovered, error);
     recovered->node_count = store->options.node_count;
     memcpy(recovered->nodes, store->options.nodes, sizeof recovered->nodes);
+    if (result == 0 && store->disk->ops->identity != NULL)
+        store->found.identity = store->disk->ops->identity(store->disk);
     if (result == 0 && !options->memory) recover_log(store, recovered);
     recovered->sizes = (struct store_sizes){store->options.segment_bytes, store->options.log_bytes,
                                             store->options.log_entries};

@@ -245,7 +245,8 @@ bool store_mark(struct store *store);
 // True: the log has begun another file. Until the next mark, nothing would show if that file lost
 // all its content.
 bool store_mark_urgent(const struct store *store);
-// A blocking store_mark(), for when the node stops. Afterwards, the store accepts no requests.
+// A blocking store_mark(), for when the node stops. It saves the next start from searching all
+// segments for evidence. Afterwards, the store accepts no requests, and no append succeeds.
 void store_rest(struct store *store);
 uint64_t store_landed(const struct store *store); // finished disk operations
 enum store_state store_state(const struct store *store);

@@ -210,6 +210,7 @@ struct store {
         uint64_t there[STORE_SEGMENTS_MAX]; // bytes of each segment that existed
         bool snapshot_lost;                 // the log may need a snapshot that is missing
         bool end_lost;                      // the end of the log is not known
+        uint64_t identity;                  // disk_ops.identity; 0: not known
     } found;
 
     struct wal_shown shown; // by all batches on the disk, whether or not they belong to the log
@@ -304,13 +305,21 @@ bool wal_replay_batch(const struct store *store, const struct wal_batch_header *
 // Notes the valid batch that was read last, so that evidence_of_loss() need not read it again.
 void evidence_remember(struct store *store, struct wal_position place,
                        const struct wal_batch_header *header, uint64_t hash);
-bool evidence_of_loss(struct store *store); // fills store->shown. Is something missing?
+// Fills store->shown. Is something missing? EVIDENCE_NEAR is for a log that ends at a final mark.
+enum evidence_scope {
+    EVIDENCE_ALL,  // every block of every segment
+    EVIDENCE_NEAR, // the blocks behind the log's end, and the next unread block of other segments
+};
+bool evidence_of_loss(struct store *store, enum evidence_scope scope);
 void evidence_evaluate(struct store *store, struct store_recovered *recovered);
 
 // log_end.c
 int log_end_open(struct store *store, char *error);
 // Is a copy missing that may have shown a longer log, or a newer hard state?
 bool log_end_is_damaged(const struct store *store);
+// Does the mark prove that no batch after its own was acknowledged? It does if the node was stopped,
+// and no start has followed.
+bool log_end_is_final(const struct store *store);
 // A chain whose last batch is this one: does it reach the recorded end of the log?
 bool log_end_fits(const struct store *store, uint64_t boot_count, uint64_t sequence);
 // Did recovery cut the log before this batch, which follows a batch with this hash?
@@ -354,6 +363,8 @@ void hard_state_move(struct store *store); // begins to write the next copy, if 
 void hard_state_landed(struct store *store, int32_t result);
 
 // condition.c
+// Before the log is read: is the directory whole so far, with nothing left to repair?
+bool condition_is_spotless(const struct store *store, const struct store_recovered *recovered);
 void condition_evaluate(struct store *store, struct store_recovered *recovered);
 // The condition that the next hard state records.
 enum store_condition condition_after(const struct store *store, bool recovering);

@@ -119,7 +119,10 @@ static_assert(offsetof(struct hard_state_extension, nodes) == 64, "no padding");
 
 #define LOG_END_MAGIC  0x444e4543u // "CEND"
 #define LOG_END_CLOSED 1u          // the node was stopped: nothing was written after this
-struct log_end_block {             // two copies, each in its own 4 KiB block, written in turn
+// The node was stopped: nothing after this was acknowledged, and the next start writes a new hard
+// state. Programs before format 14 ignore this flag.
+#define LOG_END_FINAL 2u
+struct log_end_block { // two copies, each in its own 4 KiB block, written in turn
     uint32_t magic;
     uint16_t version;
     uint16_t node;

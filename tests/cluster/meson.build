@@ -122,7 +122,8 @@ test('tokens', python_test, args: [meson.project_build_root(), files('test_token
   depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)
 full_neighbours = shared_module('full_neighbours', 'full_neighbours.c', override_options: ['b_sanitize=none'],
   c_args: preload_args)
-foreach name : ['ok_to_stop', 'bootstrap', 'start_check', 'risks', 'backups', 'split_files', 'adoption', 'ranks']
+foreach name : ['ok_to_stop', 'bootstrap', 'start_check', 'risks', 'backups', 'split_files', 'adoption', 'ranks',
+    'restart']
   test(name, python_test, args: [meson.project_build_root(), files('test_' + name + '.py')],
     depends: name == 'risks' ? [subnet_programs, full_neighbours] : [conclaved, conclave_cli],
     suite: ['cluster', 'ci'], timeout: cluster_timeout, priority: 8)

@@ -5,7 +5,7 @@ test('store', executable('test_store', 'test_store.c', '../../sim/sim_disk.c', '
 
 inc_test_disk = include_directories('../../disk')
 names = ['store_any_damage', 'store_condition', 'store_crash', 'store_damage', 'store_log_end', 'store_members',
-  'store_parts', 'store_remnants', 'store_reset', 'store_ring', 'store_invariants',
+  'store_parts', 'store_remnants', 'store_reset', 'store_ring', 'store_stopped', 'store_invariants',
   'disk_uring', 'disk_identity', 'late_writes']
 sources = ['../../disk/durable_names.c']
 foreach name : names
