@@ -12,6 +12,7 @@
 #ifndef CONCLAVE_SECURITY_HANDSHAKE_H
 #define CONCLAVE_SECURITY_HANDSHAKE_H
 
+#include "credentials_cache.h"
 #include "ticket.h"
 
 #define HANDSHAKE_TICKET_S (12ull * 3600) // a ticket's lifetime, unless the credentials end sooner
@@ -60,6 +61,8 @@ struct handshake_client {
         uint16_t meant; // the only node id that may answer
     } node;
     const struct handshake_user *user; // for whom the ticket is. NULL: for the owner of the file
+    // From handshake_check_credentials(), or NULL. The next handshake uses it if the text is the same.
+    struct handshake_talk *parsed;
 
     uint64_t id; // 0: no handshake has begun
     // With `talk`: when to repeat the step, and when the handshake last advanced.
@@ -74,7 +77,10 @@ struct handshake_client {
 
 struct voter_list;
 // Checks that a credentials file is usable, and copies its list of voters unless `voters` is NULL.
-bool handshake_check_credentials(const char *path, struct voter_list *voters, char error[256]);
+// Unless it lists voters, a process parses the same text only once for this check. Then the result
+// goes to client->parsed, if there is a client. The caller must end with handshake_abandon().
+bool handshake_check_credentials(const char *path, struct voter_list *voters,
+                                 struct handshake_client *client, char error[256]);
 // Begins a handshake with `node`, or repeats the last step of the running handshake if that is due.
 // A handshake whose first step has no answer moves to `node`.
 void handshake_pursue(struct handshake_client *client, uint64_t now_ns, uint64_t node);
@@ -98,11 +104,12 @@ struct handshake_end { // wipe it after use
         HANDSHAKE_FAULT_OF_FILE, // another node would not help
     } fault;
     struct identity identity; // DONE: in a client's own credentials. No name: a gateway's client
+    struct credentials_digest digest; // DONE: of the file, as the handshake has read it
 };
 // Handles a COOKIE or a TLS_ANSWER. Fills in `end` unless the handshake goes on.
 enum handshake_result handshake_receive(struct handshake_client *client, uint64_t now_ns,
                                         uint64_t from, const void *data, struct handshake_end *end);
-void handshake_abandon(struct handshake_client *client); // ends a running handshake, silently
+void handshake_abandon(struct handshake_client *client); // ends it silently, and frees `parsed`
 
 // ---------------------------------------------------------------- the node
 

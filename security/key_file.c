@@ -173,6 +173,7 @@ static bool read_file(struct key_file *file, const char *path, enum purpose purp
         return false;
     }
     ssize_t length = (purpose == FOR_USE ? key_text_read : key_text_inspect)(path, text, error);
+    if (length >= 0) file->digest = credentials_digest_of(text, (size_t)length);
     const char *wrong = length >= 0 ? take_text(file, text, (size_t)length) : NULL;
     if (wrong == NULL && purpose != FOR_KEY_ALONE) wrong = separate_own_certificate(file);
     openssl.ERR_clear_error();

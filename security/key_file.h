@@ -3,6 +3,7 @@
 #define CONCLAVE_SECURITY_KEY_FILE_H
 
 #include "certificate.h"
+#include "credentials_cache.h"
 #include "voters.h"
 
 #define KEY_FILE_CERTIFICATES 16u
@@ -46,6 +47,7 @@ struct key_file {
     struct voter_list voters;
     bool has_voter_secret;
     uint8_t voter_secret[CIPHER_SECRET_BYTES];
+    struct credentials_digest digest; // of the text that was read
 };
 
 // Refuses a file that other users have access to, and reads a pipe only once (key_text.h).

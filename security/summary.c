@@ -2,11 +2,11 @@
 #include "summary.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "key_file.h"
 
-// Returns NULL, or what is wrong with the file.
-static const char *summarize(const struct key_file *file, struct summary *summary) {
+const char *summary_of_file(const struct key_file *file, struct summary *summary) {
     if (file->has_pre_shared) {
         const struct pre_shared_key *key = &file->pre_shared;
         *summary = (struct summary){key->label.identity, key->label.expires_s,
@@ -23,10 +23,20 @@ static const char *summarize(const struct key_file *file, struct summary *summar
     return summary->fingerprint != 0 ? NULL : "has a public key that cannot be read";
 }
 
+// A pipe can be read only once.
+static bool find_cached_summary(const char *path, struct summary *summary) {
+    struct credentials_digest digest;
+    struct stat status;
+    return stat(path, &status) == 0 && (S_ISREG(status.st_mode) || S_ISDIR(status.st_mode)) &&
+           credentials_digest_read(path, &digest) &&
+           credentials_cache_get_summary(&digest, summary);
+}
+
 bool summary_read(const char *path, struct summary *summary, char error[256]) {
     struct key_file file;
+    if (find_cached_summary(path, summary)) return true;
     if (!key_file_inspect(&file, path, error)) return false;
-    const char *wrong = summarize(&file, summary);
+    const char *wrong = summary_of_file(&file, summary);
     if (wrong != NULL) snprintf(error, 256, "the file %.150s %s", path, wrong);
     key_file_close(&file);
     return wrong == NULL;

@@ -218,21 +218,57 @@ static void open_node(uint32_t at, const char *authority) {
         .id = (uint16_t)(at + 1), .goal = WIRE_GOAL_VOTER, .flags = WIRE_MEMBER_VOTES};
 }
 
-void world_open(const char *authority) {
-    static const struct transport_ops ops = {.send = send_to_node, .flush = flush};
+static struct engine_options sealed_options(void) {
     struct engine_options options = harness_options();
     options.cluster = PARTIES_CLUSTER;
     options.sealed = true;
+    return options;
+}
+
+static void open_sealing(void) {
+    if (sealing_open(&world.sealing, &world.transport, parties_file("client"), NULL, false,
+                     &world.voters, error) != CONCLAVE_OK)
+        abort();
+    sealing_serve(world.sealing, world.harness->engine);
+}
+
+void world_swap_handle(struct world_handle *other) {
+    struct world_handle current = {world.harness->engine, world.sealing};
+    world.harness->engine = other->engine;
+    world.sealing = other->sealing;
+    world.inbox_count = 0;
+    *other = current;
+}
+
+struct world_handle world_add_handle(void) {
+    struct engine_options options = sealed_options();
+    options.seed = options.nonce = world.harness->now_ns;
+    struct world_handle handle = {harness_create_engine(&options, world.harness->now_ns)};
+    world_swap_handle(&handle);
+    open_sealing();
+    return handle;
+}
+
+void world_close_handle(struct world_handle handle) {
+    sealing_close(handle.sealing, false);
+    engine_close(handle.engine);
+    free(handle.engine);
+}
+
+void world_open_next_handle(void) {
+    world_close_handle(world_add_handle());
+}
+
+void world_open(const char *authority) {
+    static const struct transport_ops ops = {.send = send_to_node, .flush = flush};
+    const struct engine_options options = sealed_options();
     world =
         (struct world){harness_open_with(1, &options), .transport.ops = &ops, .members.version = 1};
     world.harness->fake.cluster = PARTIES_CLUSTER;
     world.harness->fake.emit = emit;
     for (uint32_t i = 0; i < FAKE_NODES; i++) open_node(i, authority);
     world_certify_client(authority, "alice", DAY_S);
-    if (sealing_open(&world.sealing, &world.transport, parties_file("client"), NULL, false,
-                     &world.voters, error) != CONCLAVE_OK)
-        abort();
-    sealing_serve(world.sealing, world.harness->engine);
+    open_sealing();
 }
 
 void world_close(void) {

@@ -43,6 +43,16 @@ extern struct world world;
 // `authority` is the name of a file of parties_file(). It is made if it does not exist.
 void world_open(const char *authority);
 void world_close(void);
+// Replaces the engine and its sealing with those of another handle of the same process.
+void world_open_next_handle(void);
+struct world_handle {
+    struct engine *engine;
+    struct sealing *sealing;
+};
+struct world_handle
+world_add_handle(void); // the same, but returns the old handle, which stays open
+void world_swap_handle(struct world_handle *other); // only the current one runs, and gets datagrams
+void world_close_handle(struct world_handle handle);
 void world_run(uint64_t for_ns);
 bool world_until(const int *flag, uint64_t limit_ns); // false: *flag is still 0
 uint64_t world_wall_s(void);

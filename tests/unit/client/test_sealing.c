@@ -3,10 +3,14 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
+#include "credentials_cache.h"
+#include "libraries.h"
 #include "members.h"
 #include "sealed_world.h"
 #include "suite.h"
@@ -359,6 +363,138 @@ static void a_restored_cluster_may_have_the_node_again(void **state) {
     assert_true(NOW_NS - began_ns >= 30 * SECOND);
 }
 
+// ---------------------------------------------------------------- several handles in a process
+
+static uint16_t change_with_next_handle(uint64_t limit_ns) {
+    world_open_next_handle();
+    return change(limit_ns);
+}
+
+static __typeof__(d2i_X509) *plain_parse;
+static uint32_t parsed_certificates;
+
+static X509 *count_parse(X509 **result, const unsigned char **bytes, long length) {
+    parsed_certificates++;
+    return plain_parse(result, bytes, length);
+}
+
+// The file has the client's certificate and that of the authority.
+static void many_handles_cost_one_parse_and_one_handshake(void **state) {
+    struct summary summary;
+    world_certify_client("authority", "alice", DAY_S);
+    plain_parse = openssl.d2i_X509;
+    openssl.d2i_X509 = count_parse;
+    assert_int_equal(change_with_next_handle(100 * MS), WIRE_OK);
+    for (int i = 0; i < 20; i++) assert_int_equal(change_with_next_handle(10 * MS), WIRE_OK);
+    assert_true(summary_read(parties_file("client"), &summary, (char[256]){}));
+    openssl.d2i_X509 = plain_parse;
+    assert_int_equal(summary.expires_s / 100, (world_wall_s() + DAY_S) / 100);
+    assert_int_equal(parsed_certificates, 2);
+    assert_int_equal(world.handshakes, 1);
+}
+
+static void a_new_handle_never_gets_the_ticket_of_a_replaced_file(void **state) {
+    assert_int_equal(change(100 * MS), WIRE_OK);
+    world_revoke();
+    assert_int_equal(change_with_next_handle(100 * MS), WIRE_DENIED);
+    world_open_next_handle();
+    world.denials = 0;
+    world_certify_client("authority", "alice", DAY_S); // after the handle has checked the old one
+    assert_int_equal(change(100 * MS), WIRE_OK);
+    assert_int_equal(change_with_next_handle(100 * MS), WIRE_OK);
+    assert_int_equal(world.denials, 0);
+    assert_int_equal(world.handshakes, 2);
+}
+
+static enum conclave_status try_to_open(void) {
+    struct sealing *sealing;
+    enum conclave_status status =
+        sealing_open(&sealing, &world.transport, parties_file("client"), NULL, false,
+                     &(struct voter_list){}, (char[CONCLAVE_ERROR_BYTES]){});
+    if (status == CONCLAVE_OK) sealing_close(sealing, false);
+    return status;
+}
+
+static void known_credentials_must_still_be_private_and_valid(void **state) {
+    world_certify_client("authority", "alice", 2);
+    assert_int_equal(try_to_open(), CONCLAVE_OK);
+    assert_int_equal(chmod(parties_file("client"), 0644), 0);
+    assert_int_equal(try_to_open(), CONCLAVE_BAD_REQUEST);
+    assert_int_equal(chmod(parties_file("client"), 0600), 0);
+    assert_int_equal(try_to_open(), CONCLAVE_OK);
+    world_run(3 * SECOND);
+    assert_int_equal(try_to_open(), CONCLAVE_BAD_REQUEST);
+}
+
+static void a_shared_ticket_ends_with_the_first_one(void **state) {
+    world_certify_client("authority", "alice", 20);
+    assert_int_equal(change(100 * MS), WIRE_OK);
+    uint64_t end_ns = sealing_end_ns(world.sealing);
+    world_run(8 * SECOND);
+    assert_int_equal(change_with_next_handle(10 * MS), WIRE_OK);
+    assert_in_range(sealing_end_ns(world.sealing), end_ns - SECOND, end_ns);
+    assert_int_equal(world.handshakes, 1);
+    world_run(3 * SECOND); // half of its time is over
+    assert_int_equal(change_with_next_handle(100 * MS), WIRE_OK);
+    assert_int_equal(engine_counter(ENGINE, ENGINE_COUNT_HANDSHAKES), 1);
+}
+
+static void end_all_tickets(uint8_t next_key) {
+    for (uint32_t i = 0; i < FAKE_NODES; i++) {
+        struct ticket_keys *keys = add_key(i, next_key);
+        keys->list[keys->count - 2].end_s = 1;
+    }
+}
+
+static void a_refused_shared_ticket_is_replaced_or_fails_like_a_handshake(void **state) {
+    assert_int_equal(change(100 * MS), WIRE_OK);
+    end_all_tickets(1);
+    for (int i = 0; i < 3; i++) assert_int_equal(change_with_next_handle(300 * MS), WIRE_OK);
+    assert_int_equal(world.handshakes, 2);
+    end_all_tickets(2);
+    for (uint32_t i = 0; i < FAKE_NODES; i++) world_certify_node(i, "other", DAY_S);
+    assert_int_equal(change_with_next_handle(SECOND), WIRE_UNAUTHENTICATED);
+    assert_problem("not trusted");
+}
+
+static void handles_that_begin_together_make_one_handshake(void **state) {
+    struct outcome first = {.harness = world.harness};
+    assert_int_equal(harness_grant(world.harness, &first), WIRE_OK);
+    world_run(2 * MS);
+    struct world_handle other = world_add_handle();
+    start_change();
+    world_run(20 * MS);
+    world_swap_handle(&other);
+    assert_true(world_until(&first.told, 100 * MS));
+    world_swap_handle(&other);
+    assert_int_equal(await(20 * MS), WIRE_OK);
+    assert_int_equal(world.handshakes, 1);
+    world_close_handle(other);
+}
+
+// The first handle begins its handshake, and is never polled again.
+static void a_handle_waits_only_briefly_for_another(void **state) {
+    start_change();
+    world_run(2 * MS);
+    world_open_next_handle();
+    start_change();
+    world_run(CREDENTIALS_CACHE_WAIT_NS / 2);
+    assert_int_equal(world.handshakes, 0);
+    assert_problem("No node has answered the handshake");
+    assert_int_equal(await(CREDENTIALS_CACHE_WAIT_NS), WIRE_OK);
+}
+
+static void a_child_makes_its_own_handshake(void **state) {
+    int status;
+    assert_int_equal(change(100 * MS), WIRE_OK);
+    pid_t child = fork();
+    if (child == 0) _exit(change_with_next_handle(100 * MS) != WIRE_OK || world.handshakes != 2);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    assert_int_equal(change_with_next_handle(10 * MS), WIRE_OK);
+    assert_int_equal(world.handshakes, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 SUITE(client_sealing) {
     const struct CMUnitTest tests[] = {
@@ -380,6 +516,14 @@ SUITE(client_sealing) {
         TEST(a_removed_node_gets_no_frame),
         TEST(a_removed_node_gives_no_ticket),
         TEST(a_restored_cluster_may_have_the_node_again),
+        TEST(many_handles_cost_one_parse_and_one_handshake),
+        TEST(a_new_handle_never_gets_the_ticket_of_a_replaced_file),
+        TEST(known_credentials_must_still_be_private_and_valid),
+        TEST(a_shared_ticket_ends_with_the_first_one),
+        TEST(a_refused_shared_ticket_is_replaced_or_fails_like_a_handshake),
+        TEST(handles_that_begin_together_make_one_handshake),
+        TEST(a_handle_waits_only_briefly_for_another),
+        TEST(a_child_makes_its_own_handshake),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
