@@ -1,6 +1,9 @@
 // Driver for Conclave. It uses the public library, as a program with an event loop would. All
 // slots share one handle, unless they are separate, or more than a handle can have operations.
 #include <conclave/dpdk.h>
+#include <errno.h>
+#include <sys/epoll.h>
+#include <unistd.h>
 
 #include "byzantine.h"
 #include "driver.h"
@@ -20,12 +23,24 @@ struct library_slot {
     char text[DRIVER_NAME_BYTES];
 };
 
+struct library_visit { // what a handle said after the last call into it
+    bool is_outdated;  // there has been another call, so the handle is in the queue `called`
+    uint64_t resent, refused;
+};
+
 struct library {
     struct load_driver driver; // must be first: the interface uses a pointer to it
     struct driver_options options;
     conclave_t *handles[HANDLES_MAX]; // with watch_at, the last one is for that node
     uint32_t handle_count;
     uint32_t handle_slots; // that share a handle
+    // A round calls only the handles that have work, or separate slots would measure this driver.
+    int epoll; // with their sockets. -1: each round processes all handles
+    uint32_t called[HANDLES_MAX];
+    uint64_t called_first, called_last; // ring, without modulo
+    struct library_visit visits[HANDLES_MAX];
+    uint64_t due_ns[HANDLES_MAX]; // for conclave_process()
+    uint64_t resent;              // by all handles, for any reason
     struct library_slot *slots;
     uint64_t *leases;
     uint64_t revision; // of the last put
@@ -38,6 +53,13 @@ struct library {
 static conclave_dpdk_t *dpdk; // NULL: sockets
 
 // ---------------------------------------------------------------- operations
+
+static conclave_t *call_handle(struct library *library, uint32_t number) {
+    if (!library->visits[number].is_outdated)
+        library->called[library->called_last++ % HANDLES_MAX] = number;
+    library->visits[number].is_outdated = true;
+    return library->handles[number];
+}
 
 static void say_status(char message[DRIVER_TROUBLE_BYTES], const conclave_t *handle,
                        enum conclave_status status) {
@@ -77,13 +99,13 @@ static void on_event(void *slot, const struct conclave_event *event) {
 }
 
 // A watch from a known revision does not ask the leader, so it stays with its one node.
-static enum conclave_status open_watch(const struct library *library, struct library_slot *slot) {
+static enum conclave_status open_watch(struct library *library, struct library_slot *slot) {
     const struct conclave_watch watch = {.space = CONCLAVE_SPACE_KEY,
                                          .name = slot->text,
                                          .from = library->revision,
                                          .on_event = on_event,
                                          .context = slot};
-    return conclave_watch_open(library->handles[library->handle_count - 1], &watch, NULL);
+    return conclave_watch_open(call_handle(library, library->handle_count - 1), &watch, NULL);
 }
 
 static enum conclave_status start_lease(struct library_slot *slot) {
@@ -161,7 +183,7 @@ static void library_start(struct load_driver *driver, const struct load_call *ca
     struct library *library = (struct library *)driver;
     struct library_slot *slot = &library->slots[call->slot];
     slot->library = library;
-    slot->handle = library->handles[call->slot / library->handle_slots];
+    slot->handle = call_handle(library, call->slot / library->handle_slots);
     slot->op = call->op;
     slot->lease = &library->leases[call->lease];
     if (call->op > LOAD_REVOKE) set_name(slot, call->name);
@@ -184,31 +206,64 @@ static uint64_t sum_counter(const struct library *library, uint32_t counter) {
 }
 
 // The library counts a refusal at once, and the repetition that it causes only later.
-static void count_repetitions(struct library *library) {
+static void count_repetitions(struct library *library, uint32_t number) {
     struct load_driver *driver = &library->driver;
-    uint64_t all = sum_counter(library, library->resent_counter);
-    driver->refused = sum_counter(library, library->busy_counter) +
-                      sum_counter(library, library->not_leader_counter);
-    if (all > driver->refused + driver->resent) driver->resent = all - driver->refused;
+    struct library_visit *visit = &library->visits[number];
+    const conclave_t *handle = library->handles[number];
+    uint64_t resent = conclave_client_counter(handle, library->resent_counter);
+    uint64_t refused = conclave_client_counter(handle, library->busy_counter) +
+                       conclave_client_counter(handle, library->not_leader_counter);
+    library->resent += resent - visit->resent;
+    driver->refused += refused - visit->refused;
+    visit->resent = resent;
+    visit->refused = refused;
+}
+
+// Sends what the called handles have gathered, and notes their deadlines and counters.
+static void visit_called(struct library *library, uint64_t now_ns) {
+    struct load_driver *driver = &library->driver;
+    while (library->called_first != library->called_last) {
+        uint32_t number = library->called[library->called_first++ % HANDLES_MAX];
+        library->visits[number].is_outdated = false;
+        conclave_batch_end(library->handles[number]);
+        int timeout_ms = conclave_timeout_ms(library->handles[number]);
+        library->due_ns[number] =
+            timeout_ms < 0 ? UINT64_MAX : now_ns + (uint64_t)timeout_ms * MS_NS;
+        count_repetitions(library, number);
+    }
+    if (library->resent > driver->refused + driver->resent)
+        driver->resent = library->resent - driver->refused;
+}
+
+static void process_all(struct library *library, uint64_t wait_ns) {
+    struct pollfd files[HANDLES_MAX];
+    for (uint32_t i = 0; i < library->handle_count && wait_ns > 0; i++)
+        files[i] = (struct pollfd){.fd = conclave_fd(library->handles[i]), .events = POLLIN};
+    if (wait_ns > 0) driver_wait(files, library->handle_count, wait_ns);
+    for (uint32_t i = 0; i < library->handle_count; i++) conclave_process(call_handle(library, i));
+}
+
+// epoll_wait() cannot wait for less than a millisecond, but its descriptor can be polled.
+static void process_ready(struct library *library, uint64_t wait_ns) {
+    struct epoll_event events[HANDLES_MAX];
+    int count = epoll_wait(library->epoll, events, HANDLES_MAX, 0);
+    if (count == 0 && wait_ns > 0) {
+        driver_wait(&(struct pollfd){.fd = library->epoll, .events = POLLIN}, 1, wait_ns);
+        count = epoll_wait(library->epoll, events, HANDLES_MAX, 0);
+    }
+    for (int i = 0; i < count; i++) library->due_ns[events[i].data.u32] = 0;
+    uint64_t now_ns = driver_now_ns();
+    for (uint32_t i = 0; i < library->handle_count; i++)
+        if (library->due_ns[i] <= now_ns) conclave_process(call_handle(library, i));
 }
 
 static void library_poll(struct load_driver *driver, uint64_t wait_ns) {
     struct library *library = (struct library *)driver;
-    struct pollfd files[HANDLES_MAX];
-    for (uint32_t i = 0; i < library->handle_count; i++) {
-        conclave_batch_end(library->handles[i]);
-        int timeout_ms = conclave_timeout_ms(library->handles[i]);
-        if (timeout_ms >= 0 && (uint64_t)timeout_ms * MS_NS < wait_ns)
-            wait_ns = (uint64_t)timeout_ms * MS_NS;
-        files[i] = (struct pollfd){.fd = conclave_fd(library->handles[i]), .events = POLLIN};
-    }
-    count_repetitions(library);
-    // One call that finds the readable sockets costs less than reading many.
-    bool chooses = library->options.separate && dpdk == NULL;
-    if (wait_ns > 0 || chooses) driver_wait(files, library->handle_count, wait_ns);
-    for (uint32_t i = 0; i < library->handle_count; i++)
-        if (!chooses || files[i].revents != 0 || conclave_timeout_ms(library->handles[i]) == 0)
-            conclave_process(library->handles[i]);
+    uint64_t now_ns = driver_now_ns();
+    visit_called(library, now_ns);
+    for (uint32_t i = 0; i < library->handle_count && wait_ns > 0; i++)
+        wait_ns = min_u64(wait_ns, max_u64(library->due_ns[i], now_ns) - now_ns);
+    (library->epoll >= 0 ? process_ready : process_all)(library, wait_ns);
 }
 
 int driver_conclave_fd(const struct load_driver *driver, uint32_t slot) {
@@ -225,6 +280,7 @@ static uint64_t library_leader_changes(struct load_driver *driver) {
 static void library_close(struct load_driver *driver) {
     struct library *library = (struct library *)driver;
     for (uint32_t i = 0; i < library->handle_count; i++) conclave_close(library->handles[i]);
+    if (library->epoll >= 0) close(library->epoll);
     free(library->slots);
     free(library->leases);
     free(library);
@@ -314,6 +370,19 @@ static bool open_handles(struct library *library, char error[256]) {
     return answers(library->handles[0], error);
 }
 
+// One call that finds the readable sockets costs less than reading many.
+static bool open_epoll(struct library *library, char error[256]) {
+    if (!library->options.separate || dpdk != NULL) return true;
+    bool good = (library->epoll = epoll_create1(EPOLL_CLOEXEC)) >= 0;
+    for (uint32_t i = 0; i < library->handle_count && good; i++)
+        good = epoll_ctl(library->epoll, EPOLL_CTL_ADD, conclave_fd(library->handles[i]),
+                         &(struct epoll_event){EPOLLIN, {.u32 = i}}) == 0;
+    if (!good)
+        remote_say(error, "cannot wait for the handles with epoll: %s. Use fewer clients",
+                   strerror(errno));
+    return good;
+}
+
 // With several groups, names need a part in braces that belongs to ours.
 static void choose_braces(struct library *library) {
     uint32_t groups = conclave_groups(library->handles[0]);
@@ -370,7 +439,9 @@ static struct load_driver *library_open(const struct driver_options *options, ch
     library->not_leader_counter = find_counter("not_leader");
     library->leader_counter = find_counter("leader_changes");
     driver_base(library->base, options);
-    if (open_handles(library, error)) {
+    library->epoll = -1;
+    if (open_handles(library, error) && open_epoll(library, error)) {
+        for (uint32_t i = 0; i < library->handle_count; i++) (void)call_handle(library, i);
         choose_braces(library);
         if (options->describe) describe(library);
         return &library->driver;
