@@ -6,8 +6,8 @@
 // channels with keys of its own, and makes a handshake if a node refuses the ticket.
 //
 // Any thread may call these functions. They copy all data, and keep no object of OpenSSL. Core
-// dumps leave the cache out, and it is empty in the child after fork(). If the system cannot do that,
-// nothing is shared. The oldest entry makes room for a new one.
+// dumps leave the cache out, and it is empty in the child after fork(). If the system cannot do
+// that, nothing is shared. The oldest entry makes room for a new one.
 #ifndef CONCLAVE_SECURITY_CREDENTIALS_CACHE_H
 #define CONCLAVE_SECURITY_CREDENTIALS_CACHE_H
 

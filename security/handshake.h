@@ -61,7 +61,7 @@ struct handshake_client {
         uint16_t meant; // the only node id that may answer
     } node;
     const struct handshake_user *user; // for whom the ticket is. NULL: for the owner of the file
-    // From handshake_check_credentials(), or NULL. The next handshake uses it if the text is the same.
+    // From handshake_check_credentials(), or NULL. Saves the next handshake from parsing that text.
     struct handshake_talk *parsed;
 
     uint64_t id; // 0: no handshake has begun

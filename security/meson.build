@@ -18,8 +18,8 @@ if openssl.found()
   link_advice = (get_option('python') ? 'install the package with pip -Csetup-args=' : 'build libconclave with ') + '-Dopenssl=link'
   conclave_security = static_library('conclave_security', 'libraries.c', 'cipher.c', 'channel.c', 'ticket.c', 'dialer.c',
     'key_text.c', 'pem.c', 'private_key.c', 'undumped.c', 'loader.c', 'openssl_' + get_option('openssl') + '.c',
-    'certificate.c', 'key_file.c', 'summary.c', 'voters.c', 'tls.c', 'handshake_client.c', 'credentials_cache.c',
-    include_directories: inc_wire, dependencies: security_uses,
+    'certificate.c', 'key_file.c', 'summary.c', 'voters.c', 'tls.c', 'handshake_client.c',
+    'credentials_cache.c', include_directories: inc_wire, dependencies: security_uses,
     c_args: '-DOPENSSL_LINK_ADVICE="' + link_advice + '"')
   # What only nodes and operators need.
   security_server = static_library('conclave_security_server', 'acceptor.c', 'handshake_server.c', 'authority.c', 'chain.c',

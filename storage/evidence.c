@@ -11,8 +11,8 @@
 // The floor is not known if the newest part of the log is missing, because its file is too short or
 // its sectors can't be read. Then the condition of the directory is STORE_LOST.
 //
-// After a crash, the evidence can be in any block: a device may have written the newest batch to the
-// wrong place. So only the mark of an orderly stop saves a start from reading all of them.
+// After a crash, the evidence can be in any block: a device may have written the newest batch to
+// the wrong place. So only the mark of an orderly stop saves a start from reading all of them.
 #include "store_internal.h"
 
 // Nothing behind a final mark was acknowledged. But if both log-end and hard-state are old

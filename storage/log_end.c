@@ -160,7 +160,7 @@ void store_rest(struct store *store) { // at a stop: writes the last mark, and a
     const struct wal *wal = &store->wal;
     if (store->state != STORE_RUNNING || store->options.memory) return;
     bool closed = wal->flight_first == wal->flight_last;
-    // An earlier release replaces the mark only if it is closed, or if this start has written a batch.
+    // An earlier release may keep a mark that is not closed, unless this run has written a batch.
     bool final = closed || wal->durable_end.boot_count == wal->boot_count;
     // If this fails, the next start only knows a little less.
     (void)write_mark(store, (closed ? LOG_END_CLOSED : 0) | (final ? LOG_END_FINAL : 0));

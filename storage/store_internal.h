@@ -317,8 +317,8 @@ void evidence_evaluate(struct store *store, struct store_recovered *recovered);
 int log_end_open(struct store *store, char *error);
 // Is a copy missing that may have shown a longer log, or a newer hard state?
 bool log_end_is_damaged(const struct store *store);
-// Does the mark prove that no batch after its own was acknowledged? It does if the node was stopped,
-// and no start has followed.
+// Does the mark prove that no batch after its own was acknowledged? It does if the node was
+// stopped, and no start has followed.
 bool log_end_is_final(const struct store *store);
 // A chain whose last batch is this one: does it reach the recorded end of the log?
 bool log_end_fits(const struct store *store, uint64_t boot_count, uint64_t sequence);

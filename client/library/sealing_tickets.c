@@ -245,7 +245,8 @@ static void sealing_tickets_review(void *context) {
 
 static uint64_t sealing_tickets_due_ns(const void *context) {
     const struct ticket_sealing *sealing = context;
-    return sealing->search.active ? sealing->search.next_ns : sealing->sharing.look_ns ?: UINT64_MAX;
+    if (sealing->search.active) return sealing->search.next_ns;
+    return sealing->sharing.look_ns ?: UINT64_MAX;
 }
 
 static void tick(void *context) {
