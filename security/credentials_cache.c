@@ -13,7 +13,7 @@
 // ---------------------------------------------------------------- digests
 
 struct credentials_digest credentials_digest_of(const char *text, size_t bytes) {
-    struct credentials_digest digest;
+    struct credentials_digest digest = {0};
     struct cipher_hash hash;
     cipher_hash_begin(&hash);
     cipher_hash_add(&hash, text, bytes);

@@ -28,10 +28,10 @@
 struct ticket_sharing { // begins anew whenever the handle lacks a ticket
     enum { SHARING_NOT_BEGUN, SHARING_SEEKS, SHARING_OFF } state;
     struct cached_ticket_key key;
-    uint64_t patient_until_ns; // until then, the handle waits for the handshake of another one
-    uint64_t look_ns;          // the next look into the cache. 0: the handle does not wait
-    bool is_cached;            // the handle's ticket is from the cache
-    uint64_t channels;         // that nodes had accepted before that ticket
+    uint64_t wait_until_ns; // until then, the handle waits for the handshake of another one
+    uint64_t look_ns;       // the next look into the cache. 0: the handle does not wait
+    bool is_cached;         // the handle's ticket is from the cache
+    uint64_t channels;      // that nodes had accepted before that ticket
 };
 
 struct ticket_sealing {
@@ -154,14 +154,14 @@ static void sealing_tickets_take_ticket(struct ticket_sealing *sealing,
 static void begin_sharing(struct ticket_sealing *sealing) {
     struct ticket_sharing *sharing = &sealing->sharing;
     uint64_t nodes[ENGINE_NODES_MAX];
-    *sharing = (struct ticket_sharing){SHARING_OFF, .patient_until_ns = sealing->shared.now_ns +
-                                                                        CREDENTIALS_CACHE_WAIT_NS};
+    *sharing = (struct ticket_sharing){SHARING_OFF};
     if (sealing->search.handshake.user != NULL ||
         !credentials_digest_read(sealing->shared.path, &sharing->key.digest))
         return;
     for (uint32_t i = engine_nodes(sealing->shared.engine, nodes); i > 0; i--)
         sharing->key.endpoints += random_mix(nodes[i - 1]); // a sum, so their order does not matter
     sharing->state = SHARING_SEEKS;
+    sharing->wait_until_ns = sealing->shared.now_ns + CREDENTIALS_CACHE_WAIT_NS;
     sharing->look_ns = sealing->shared.now_ns; // not now: the engine may be sending
 }
 
@@ -198,7 +198,7 @@ static void look_into_cache(struct ticket_sealing *sealing) {
     if (state == CACHED_TICKET_FOUND && !engine_has_retired(sealing->shared.engine, cached.issuer))
         take_cached_ticket(sealing, &cached);
     if (state == CACHED_TICKET_AWAITED && !sealing->search.active &&
-        now_ns < sharing->patient_until_ns)
+        now_ns < sharing->wait_until_ns)
         sharing->look_ns = now_ns + CACHE_LOOK_NS;
     explicit_bzero(&cached, sizeof cached);
 }

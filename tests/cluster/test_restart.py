@@ -1,4 +1,5 @@
 """What a real node reads when it starts. tests/unit/storage/test_store_stopped.c has the damage."""
+
 import re
 import unittest
 from pathlib import Path
