@@ -142,6 +142,7 @@
 #include "../../security/certificate.c"
 #include "../../security/channel.c"
 #include "../../security/cipher.c"
+#include "../../security/credentials_cache.c"
 #include "../../security/dialer.c"
 #include "../../security/handshake_client.c"
 #include "../../security/key_file.c"
