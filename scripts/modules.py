@@ -144,7 +144,7 @@ MODULES: dict[str, tuple[str, str]] = {
                          "placement.h secure_mark.h",
                          "protocol/wire protocol/names dataplane/port dataplane/node storage security dataplane/status "
                          "base/settings dataplane/capture monitor/health"),
-    "client/engine/common": ("clist.h entry.h inlining.h layout.h list.h name.h timers.h types.h",
+    "client/engine/common": ("capacity.h clist.h entry.h inlining.h layout.h list.h name.h timers.h types.h",
                              f"{PUBLIC} protocol/wire"),
     "client/engine/requests": ("requests.h", "protocol/wire client/engine/common"),
     "client/engine/locks": ("locks.h", "protocol/wire client/engine/requests"),

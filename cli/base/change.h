@@ -9,7 +9,7 @@
 
 #include "key_name.h"
 
-#define PIPELINE_DEPTH 31u  // with 32 operations, a handle would open more sessions
+#define PIPELINE_DEPTH 31u  // so many changes fit into one session
 #define CHANGE_PENDING (-2) // returned instead of an exit status: see pipeline_note()
 
 struct change {

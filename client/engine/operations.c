@@ -22,7 +22,7 @@ enum wire_status_code engine_fetch(struct engine *engine, uint64_t now_ns, const
                                    engine_done_fn done, void *context) {
     if (!may_start(engine, now_ns)) return ENGINE_CLOSED;
     return fetch_start(&engine->transfers, name, name_length, large, buffer,
-                       (struct transfer_parameters){done, context, .times_each_request = true});
+                       (struct transfer_parameters){done, context, .is_background = true});
 }
 
 void engine_give_up_call(struct engine *engine, const void *context) {

@@ -8,6 +8,7 @@
 #include "announce.h"
 #include "cleanup.h"
 #include "clocks.h"
+#include "common/capacity.h"
 #include "release_number.h"
 #include "wire.h"
 
@@ -154,8 +155,7 @@ static bool convert_options(conclave_t *handle, const struct opening *opening,
         .allocate = malloc,
         .release = free,
     };
-    // Twice as many as fit, because one late reply keeps the whole window of its session closed.
-    to->more_sessions = 2 * (to->operations / WIRE_SESSION_WINDOW);
+    to->more_sessions = capacity_more_sessions(to->operations);
     memcpy(to->endpoints, handle->endpoints.address, sizeof to->endpoints);
     if (to->operations > ENGINE_OPERATIONS_MAX) {
         return handle_set_error(error, "The limit of operations is too high: use at most 4096.");

@@ -16,10 +16,11 @@
 // a restore, and a revision never does. Reads are linearizable: a read sees every change that was
 // acknowledged before the read started.
 //
-// A call counts as one operation of its handle, and has one timeout, however many packets it needs.
-// A value of more than CONCLAVE_VALUE_MAX bytes is *large*. Besides the statuses named below, all
-// calls can end with CONCLAVE_TIMEOUT, _DENIED, _OTHER_GROUP and _SYSTEM (no memory), and changes
-// with _UNKNOWN. docs/reference/keys.md has the rules and limits.
+// A call counts as one operation of its handle, however many packets it needs. A value of more than
+// CONCLAVE_VALUE_MAX bytes is *large*. It travels in parts, as do the steps of a long transaction,
+// and each part restarts the call's timeout. Besides the statuses named below, all calls can end
+// with CONCLAVE_TIMEOUT, _DENIED, _OTHER_GROUP and _SYSTEM (no memory), and changes with _UNKNOWN.
+// docs/reference/keys.md has the rules and limits.
 #ifndef CONCLAVE_KEYS_H
 #define CONCLAVE_KEYS_H
 

@@ -256,6 +256,11 @@ static void request_init(struct engine_requests *requests, struct engine_request
     request->value = memcpy(copy, call->value, call->value_length);
 }
 
+OUT_OF_LINE static struct engine_request *take_new_slot(struct engine_requests *requests) {
+    assert(requests->request_count < requests->request_limit);
+    return memset(&requests->slots[requests->request_count++], 0, sizeof *requests->slots);
+}
+
 // It is WAITING, and in no queue yet.
 static struct engine_request *new_request(struct engine_requests *requests,
                                           const struct engine_call *call, bool owned,
@@ -264,8 +269,7 @@ static struct engine_request *new_request(struct engine_requests *requests,
         requests_count(requests, ENGINE_COUNT_LIMIT);
         return NULL;
     }
-    struct engine_request *request = requests->free_requests;
-    assert(request);
+    struct engine_request *request = requests->free_requests ?: take_new_slot(requests);
     requests->free_requests = request->next_free;
     requests->used_requests++;
     if (owned) requests->owned++;

@@ -7,7 +7,7 @@ static void place_agreement(struct engine_requests *requests, struct layout *lay
     uint32_t nodes = requests->options.voter_count;
     agreement->agreed = layout_array(layout, 1, sizeof *agreement->agreed);
     agreement->replies =
-        layout_array(layout, requests->request_count, nodes * sizeof *agreement->replies);
+        layout_array(layout, requests->request_limit, nodes * sizeof *agreement->replies);
     agreement->frame_owners =
         layout_array(layout, WIRE_FEED_FRAMES_MAX, sizeof *agreement->frame_owners);
     agreement->events = layout_array(layout, AGREE_EVENTS, nodes * sizeof *agreement->events);
@@ -20,19 +20,19 @@ size_t requests_place(struct engine_requests *requests, struct layout *layout,
     uint32_t sessions = session_count(options), blocks = calls + room.blocks;
     // Two for each session open it, and skip what was abandoned. Three more ask for the leader, the
     // members and the cluster's id.
-    uint32_t count = requests->request_count = calls + 2 * sessions + room.requests + 3;
+    uint32_t count = requests->request_limit = calls + 2 * sessions + room.requests + 3;
     requests->sessions = layout_array(layout, sessions, sizeof *requests->sessions);
-    requests->slots = layout_array(layout, count, sizeof *requests->slots);
     requests->open_requests = layout_clist_table(layout, count);
     requests->releases = layout_clist_table(layout, options->operations);
     requests->request_timers = layout_timers(layout, count);
     requests->acknowledgements.ids =
         layout_array(layout, subscription_ids_max(options), sizeof(uint32_t));
     if (options->voter_count != 0) place_agreement(requests, layout);
-    uint8_t *first_block = layout_array(layout, blocks, WIRE_VALUE_MAX);
-    while (first_block && blocks-- > 0)
-        requests_free_block(requests, first_block + (size_t)blocks * WIRE_VALUE_MAX);
     size_t zeroed = layout->bytes;
+    // Most handles use few slots and blocks, so each is touched only when it is first needed.
+    requests->slots = layout_array(layout, count, sizeof *requests->slots);
+    requests->new_blocks = layout_array(layout, blocks, WIRE_VALUE_MAX);
+    requests->new_block_count = blocks;
     requests->agreement.values =
         layout_array(layout, count, options->voter_count * sizeof(struct agree_value));
     requests->agreement.frames = layout_array(
@@ -43,10 +43,6 @@ size_t requests_place(struct engine_requests *requests, struct layout *layout,
 void requests_begin(struct engine_requests *requests, const struct requests_hooks *hooks,
                     uint64_t now_ns) {
     const struct engine_options *options = &requests->options;
-    for (uint32_t i = requests->request_count; i-- > 0;) {
-        requests->slots[i].next_free = requests->free_requests;
-        requests->free_requests = &requests->slots[i];
-    }
     clist_init(&requests->young_requests);
     clist_init(&requests->old_requests);
     for (uint32_t i = 0; i < ROUTE_MAX; i++) clist_init(&requests->silences[i]);
@@ -112,7 +108,10 @@ uint64_t requests_backoff(struct engine_requests *requests, uint64_t first_ns, u
 
 void *requests_take_block(struct engine_requests *requests) {
     void *block = requests->block;
-    assert(block); // there is one for each operation of the caller, orphan and slot
+    if (!block) {
+        assert(requests->new_block_count > 0); // one for each operation, orphan and slot
+        return requests->new_blocks + (size_t)--requests->new_block_count * WIRE_VALUE_MAX;
+    }
     memcpy(&requests->block, block, sizeof requests->block);
     return block;
 }

@@ -348,7 +348,8 @@ struct engine_requests {
     struct engine_slow_replies slow;
     uint64_t sendable_ns; // what was sent before has waited for a handshake, and is not measured
 
-    uint32_t request_count;
+    uint32_t request_count; // slots that have ever been used
+    uint32_t request_limit;
     uint32_t owned;        // requests and claims of the caller
     uint32_t spare_calls;  // that are open
     uint32_t open_changes; // OPEN requests in sessions
@@ -373,6 +374,8 @@ struct engine_requests {
     struct timers request_timers;
     // The first free block of WIRE_VALUE_MAX bytes. Each free block points to the next.
     void *block;
+    uint8_t *new_blocks; // that have never been used
+    uint32_t new_block_count;
 
     // The parts above keep these up to date.
     uint32_t open_watches;

@@ -23,7 +23,7 @@ static void start_waiting(struct engine_transfers *transfers);
 
 void cleanup_place(struct engine_transfers *transfers, struct layout *layout) {
     struct engine_cleanups *all = &transfers->cleanups;
-    all->capacity = 2 * transfer_slots(&transfers->requests->options);
+    all->capacity = min_u32(max_u32(transfers->requests->options.operations, 16), 1024);
     all->commits = layout_array(layout, all->capacity, sizeof *all->commits);
 }
 

@@ -24,11 +24,11 @@ struct transfer { // the beginning of a block. The rest belongs to the transfer'
     struct list slots;            // the transfer's open requests
     uint64_t order;               // rises with each request or transfer that is started
     uint64_t deadline_ns;
-    uint64_t kept_until_ns; // as in struct transfer_parameters
+    uint64_t *task_deadline_ns; // as in struct transfer_parameters
     engine_done_fn done;
     void *context;
-    bool times_each_request; // as in struct transfer_parameters
-    bool decided;            // the transfer has its result, but may still be cleaning up
+    bool is_background; // as in struct transfer_parameters
+    bool decided;       // the transfer has its result, but may still be cleaning up
     struct engine_result result;
     enum engine_trouble trouble; // these two as in the engine, at the time of the result
     uint64_t dates;

@@ -88,7 +88,7 @@ static enum wire_status_code may_go_on(const struct key_task *task) {
 
 enum wire_status_code task_order_results(struct key_task *task, engine_done_fn done,
                                          struct transfer_parameters *order) {
-    *order = (struct transfer_parameters){done, task, .times_each_request = true,
+    *order = (struct transfer_parameters){done, task, .is_background = true,
                                           .kept_until_ns = task->transaction.kept_until_ns};
     return may_go_on(task);
 }
@@ -97,6 +97,9 @@ enum wire_status_code task_prepare_transfer(struct key_task *task, engine_done_f
                                             struct transfer_parameters *order) {
     struct engine_requests *requests = task->transfers->requests;
     *order = (struct transfer_parameters){done, task, task->deadline_ns};
+    // A transaction that keeps being repeated makes no progress, even if its transfers do.
+    if (!task->changes_keys || !task->transaction.repeated)
+        order->task_deadline_ns = &task->deadline_ns;
     enum wire_status_code status = may_go_on(task);
     if (status != WIRE_OK) return status;
     if (requests->now_ns < task->deadline_ns) return WIRE_OK;

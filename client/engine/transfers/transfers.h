@@ -9,16 +9,19 @@
 #ifndef CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
 #define CONCLAVE_CLIENT_TRANSFERS_TRANSFERS_H
 
+#include "common/capacity.h"
 #include "requests/requests.h"
 
-#define TRANSFER_SLOTS_MIN 8u
-#define TRANSFER_SLOTS_MAX 512u
+// Their answers come in one burst, for which a socket with Linux's default limit must have room.
+#define TRANSFER_READS_MAX 128u
 #define CLEANUPS_AT_ONCE   8u
 
 struct engine_slot {       // for one request of a transfer
     struct list_link link; // in its transfer, or in engine_transfers.free_slots
     struct engine_request *request;
-    uint32_t label; // tells the transfer which of its requests is answered
+    struct list_link unsent; // in engine_transfers.unsent
+    uint32_t label;          // tells the transfer which of its requests is answered
+    bool reads;              // the request does not go through the log
 };
 
 struct engine_cleanups {
@@ -33,13 +36,16 @@ struct engine_cleanups {
 struct engine_transfers {
     struct engine_requests *requests;
     struct list all; // by deadline
-    // Transfers that may have a request to start, by age. The index is `times_each_request`.
+    // Transfers that may have a request to start, by age. The index is `is_background`.
     struct list ready[2];
     bool last_served; // the index of the list that was served last
     struct list free_slots;
+    struct list unsent; // slots whose request was not yet sent when it was last looked at
     struct engine_slot *slots;
     uint32_t window;         // so many slots may be in use
-    uint64_t shortest_ns[2]; // of the answers, by wire_op_is_logged(). 0: none yet
+    uint32_t reads;          // slots that are in use for reads
+    uint64_t answered_ns;    // the latest answer to any transfer. 0: none yet
+    uint64_t shortest_ns[2]; // of the answers, by engine_slot.reads. 0: none yet
     uint32_t forks;          // how often the engine has become that of a child process
     struct engine_cleanups cleanups;
 };
@@ -47,13 +53,15 @@ struct engine_transfers {
 struct transfer_parameters { // the callback and the deadline of a new transfer
     engine_done_fn done;
     void *context;
-    uint64_t deadline_ns;    // in the future. 0: after engine_options.timeout_ns
-    bool times_each_request; // that timeout runs only while its requests get no answer
-    uint64_t kept_until_ns;  // ... and does not end before this time, unless the result is known
+    uint64_t deadline_ns;   // for the first answer; in the future. 0: after the usual timeout
+    uint64_t kept_until_ns; // no deadline is earlier, until the result is known
+    // May be NULL. Gets the transfer's last deadline, so that its task has time for the next step.
+    uint64_t *task_deadline_ns;
+    bool is_background; // it reads for a watch, a gateway, or a transaction that has already run
 };
 
 static inline uint32_t transfer_slots(const struct engine_options *options) {
-    return min_u32(max_u32(options->operations / 2, TRANSFER_SLOTS_MIN), TRANSFER_SLOTS_MAX);
+    return capacity_transfer_slots(options->operations);
 }
 static inline struct requests_room transfers_room(const struct engine_options *options) {
     return (struct requests_room){transfer_slots(options) + CLEANUPS_AT_ONCE,

@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "common/capacity.h"
+#include "feed.h"
 #include "harness.h"
 #include "operations.h"
 #include "suite.h"
@@ -272,7 +274,7 @@ static void a_session_that_is_lost_between_parts_costs_no_commit(void **state) {
 }
 
 // Watches and gateways begin again after a timeout, so they would never get past this value.
-static void a_slow_fetch_ends_only_by_silence(void **state) {
+static void a_slow_transfer_ends_only_by_silence(void **state) {
     struct harness *h = open_roomy(10, 65536);
     struct conclave_step step = put("k", WIRE_LARGE_MAX);
     assert_int_equal(commit(h, &step, 1).status, WIRE_OK);
@@ -287,11 +289,12 @@ static void a_slow_fetch_ends_only_by_silence(void **state) {
         struct conclave_step other = put("other", WIRE_LARGE_MAX);
         start(h, &other, 1, &later);
         harness_run(h, timeout_ns + MS);
-        assert_false(slow.told);
-        assert_int_equal(later.result.status, ENGINE_TIMEOUT); // a commit keeps its deadline
+        assert_false(slow.told || later.told);
         h->deaf = falls_silent;
         assert_true(harness_until(h, &slow.told, (falls_silent ? 2 : 100) * timeout_ns));
         assert_int_equal(slow.result.status, falls_silent ? ENGINE_TIMEOUT : WIRE_OK);
+        assert_true(harness_until(h, &later.told, (falls_silent ? 1 : 100) * timeout_ns));
+        assert_int_equal(later.result.status, slow.result.status);
     }
     assert_memory_equal(buffer, value, WIRE_LARGE_MAX);
     harness_close(h);
@@ -441,10 +444,136 @@ static void a_delay_that_is_not_ours_does_not_shrink_the_window_for_good(void **
     harness_close(h);
 }
 
+// As the library opens a handle for so many operations.
+static struct harness *open_as_library(uint32_t operations, uint64_t round_trip_ns) {
+    struct engine_options options = harness_options();
+    options.operations = operations;
+    options.more_sessions = capacity_more_sessions(operations);
+    struct harness *h = harness_open_with(1, &options);
+    h->fake.limits = (struct machine_limits){.keys = 2048, .pieces = 1u << 18};
+    fake_open(&h->fake, 100);
+    h->latency_ns = round_trip_ns / 2;
+    for (uint32_t i = 0; i < sizeof value; i++) value[i] = (uint8_t)(i * 31 + i / 1021);
+    return h;
+}
+
+// The first put also finds the leader, opens the sessions, and widens the window.
+static void a_megabyte_takes_few_round_trips(void **state) {
+    for (uint32_t operations = 31; operations <= 64; operations += 33) { // command line, default
+        struct harness *h = open_as_library(operations, 40 * MS);
+        static const uint64_t most_trips[] = {14, 4, 3};
+        for (int i = 0; i < 3; i++)
+            assert_in_range(upload_ns(h, 1000000), 0, most_trips[i] * 40 * MS);
+        assert_int_equal(h->fake.by_op[WIRE_OP_COMMIT], 3);
+        harness_close(h);
+    }
+}
+
+static void a_lock_does_not_wait_for_an_upload(void **state) {
+    for (int has_one_session = 0; has_one_session <= 1; has_one_session++) {
+        struct harness *h = has_one_session ? open_roomy(1, 65536) : open_as_library(64, 0);
+        h->latency_ns = 20 * MS;
+        const struct conclave_step step = put("k", WIRE_LARGE_MAX);
+        struct outcome upload;
+        (void)harness_must_grant(h);
+        start(h, &step, 1, &upload);
+        while (!upload.told) {
+            uint64_t began_ns = h->now_ns;
+            (void)harness_must_grant(h);
+            assert_in_range(h->now_ns - began_ns, 0, 3 * 40 * MS);
+        }
+        assert_int_equal(upload.result.status, WIRE_OK);
+        harness_close(h);
+    }
+}
+
+static void a_wide_window_survives_losses_and_a_new_leader(void **state) {
+    for (uint64_t seed = 0; seed < 4; seed++) {
+        struct harness *h = open_as_library(12, 2 * MS);
+        (void)upload_ns(h, 600000);
+        h->random = seed;
+        h->loss = 3;
+        h->reorder = 10;
+        const struct conclave_step step = put("wide", 600000);
+        struct outcome outcome;
+        start(h, &step, 1, &outcome);
+        harness_run(h, (1 + seed) * MS);
+        h->fake.leader = (h->fake.leader + 1) % FAKE_NODES;
+        assert_int_equal(finish(h, &outcome), WIRE_OK);
+        expect_written_once(h, "wide", 600000);
+        assert_int_equal(counted(h, ENGINE_COUNT_UPLOADS_REPEATED), 0);
+        harness_close(h);
+    }
+}
+
+// The line has 1 Mbit/s, so the third one waits for a slot for longer than the timeout.
+static void commits_outlast_the_timeout_while_those_before_them_get_answers(void **state) {
+    struct harness *h = open_as_library(64, 150 * MS);
+    h->byte_ns = 8000;
+    const struct conclave_step steps[] = {put("a", 700000), put("b", 700000), put("c", 700000)};
+    struct outcome outcomes[3];
+    uint64_t lease = harness_keep(h, 3000), began_ns = h->now_ns;
+    for (int i = 0; i < 3; i++) start(h, &steps[i], 1, &outcomes[i]);
+    for (int i = 0; i < 3; i++) {
+        assert_true(harness_until(h, &outcomes[i].told, 60 * SECOND));
+        assert_int_equal(outcomes[i].result.status, WIRE_OK);
+        assert_true(outcomes[i].when_ns - began_ns > harness_options().timeout_ns);
+    }
+    assert_true(fake_lease_is_alive(&h->fake, lease, h->now_ns));
+    harness_close(h);
+}
+
+static bool fail_first_guard(struct fake_cluster *fake, uint32_t node,
+                             const struct wire_request *request, struct wire_reply *reply) {
+    if (request->op != WIRE_OP_COMMIT || node != fake->leader) return false;
+    reply->status = WIRE_CONFLICT;
+    return true;
+}
+
+// The engine reads the value to test the condition, and reads it again if its key has changed.
+static void a_task_goes_on_after_a_slow_transfer_but_not_for_ever(void **state) {
+    struct harness *h = open_roomy(13, 65536);
+    struct conclave_step steps[] = {put("k", 200000), put("other", 1)};
+    assert_int_equal(commit(h, steps, 1).status, WIRE_OK);
+    steps[0].kind = CONCLAVE_IF_VALUE;
+    h->latency_ns = 700 * MS;
+    for (int keeps_changing = 0; keeps_changing <= 1; keeps_changing++) {
+        struct outcome outcome;
+        uint64_t began_ns = h->now_ns;
+        h->fake.before = keeps_changing ? fail_first_guard : NULL;
+        start(h, steps, 2, &outcome);
+        assert_true(harness_until(h, &outcome.told, 100 * SECOND));
+        assert_int_equal(outcome.result.status, keeps_changing ? WIRE_BUSY : WIRE_OK);
+        assert_true(outcome.when_ns - began_ns > harness_options().timeout_ns + 2 * SECOND);
+    }
+    harness_close(h);
+}
+
+static void the_answers_of_many_fetches_fit_into_a_socket(void **state) {
+    struct harness *h = open_as_library(64, 40 * MS);
+    (void)upload_ns(h, 1000000);
+    struct outcome outcomes[4] = {0};
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(engine_fetch(h->engine, h->now_ns, "k", 1, find(h, "k").large, buffer,
+                                      outcome_done, &outcomes[i]),
+                         WIRE_OK);
+    }
+    harness_run(h, 30 * MS);
+    assert_int_equal(h->fake.by_op[WIRE_OP_READ_PART], WIRE_FEED_FRAMES_MAX);
+    for (int i = 0; i < 4; i++) assert_int_equal(finish(h, &outcomes[i]), WIRE_OK);
+    harness_close(h);
+}
+
 SUITE(client_commit) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_large_value_on_a_slow_line_costs_no_lease),
         cmocka_unit_test(a_delay_that_is_not_ours_does_not_shrink_the_window_for_good),
+        cmocka_unit_test(a_megabyte_takes_few_round_trips),
+        cmocka_unit_test(a_lock_does_not_wait_for_an_upload),
+        cmocka_unit_test(a_wide_window_survives_losses_and_a_new_leader),
+        cmocka_unit_test(commits_outlast_the_timeout_while_those_before_them_get_answers),
+        cmocka_unit_test(the_answers_of_many_fetches_fit_into_a_socket),
+        cmocka_unit_test(a_task_goes_on_after_a_slow_transfer_but_not_for_ever),
         cmocka_unit_test(only_what_does_not_fit_is_uploaded),
         cmocka_unit_test(a_long_commit_has_one_revision_and_names_the_refused_step),
         cmocka_unit_test(bad_steps_are_not_started),
@@ -453,7 +582,7 @@ SUITE(client_commit) {
         cmocka_unit_test(a_full_table_is_reported_and_the_upload_is_dropped),
         cmocka_unit_test(the_result_is_unknown_only_once_the_commit_was_sent),
         cmocka_unit_test(a_session_that_is_lost_between_parts_costs_no_commit),
-        cmocka_unit_test(a_slow_fetch_ends_only_by_silence),
+        cmocka_unit_test(a_slow_transfer_ends_only_by_silence),
         cmocka_unit_test(slow_fetches_take_turns_with_commits),
         cmocka_unit_test(a_fetch_that_waits_for_a_slot_does_not_time_out),
         cmocka_unit_test(a_fetch_outlasts_a_change_and_notices_a_missing_value),
