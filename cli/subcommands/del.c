@@ -4,7 +4,6 @@
 
 #include <conclave/call.h>
 
-#include "listing.h"
 #include "txn_text.h"
 
 struct del {
@@ -20,7 +19,7 @@ static const struct option_spec del_options[] = {
     {0, "if-version", "N", OPTION_NUMBER, offsetof(struct del, version), 1, UINT64_MAX,
      "delete the key only if it has this version"},
     {0, "prefix", NULL, OPTION_FLAG, offsetof(struct del, prefix), 0, 0,
-     "delete all keys that begin with NAME, one after the other (not atomic)"},
+     "delete all keys that begin with NAME, in batches (not atomic)"},
     {0, "atomic", NULL, OPTION_FLAG, offsetof(struct del, atomic), 0, 0,
      "with --prefix: delete them all in one revision"},
     {0, "until", "END", OPTION_TEXT, offsetof(struct del, until), 0, 0,
@@ -42,43 +41,185 @@ static void print_count(bool decisions, uint64_t count) {
     cli_print(&records, NULL, NULL);
 }
 
-// ---------------------------------------------------------------- one after the other
+// ---------------------------------------------------------------- in batches
 
-static enum conclave_status delete_listed(struct cli *cli, const struct conclave_entry *key,
-                                          bool decision) {
-    if (!decision) return conclave_key_delete(cli->handle, key->name, key->name_length, NULL, NULL);
-    // libconclave makes no decision with a zero byte in its name, but other clients can.
-    const struct conclave_request forget = {.operation = CONCLAVE_OP_FORGET,
-                                            .mode = CONCLAVE_ANY_BYTES,
-                                            .name = key->name,
-                                            .name_length = key->name_length};
-    struct answer answer = {0};
-    return answer_wait(cli, &answer, conclave_call(cli->handle, &forget, answer_told, &answer));
+// Other requests wait for a batch, and watchers get it as one revision. With the longest names, its
+// events take 2.4 MB.
+#define BATCH_KEYS_MAX 8192u
+#define PAGE_NAMES_MAX 32u
+
+struct listed_name {
+    size_t length;
+    char bytes[CONCLAVE_NAME_MAX];
+};
+
+struct listed_names {
+    uint64_t total;
+    uint32_t count;
+    struct listed_name names[PAGE_NAMES_MAX];
+};
+
+struct prefix_deletion { // in one group
+    struct cli *cli;
+    const char *prefix;
+    size_t prefix_length;
+    struct listed_name after; // the names up to this one are done
+    bool is_complete;
+    uint64_t deleted;
+};
+
+static void copy_names(void *context, const struct conclave_result *result) {
+    struct listed_names *page = context;
+    page->total = result->count;
+    for (; page->count < result->listed && page->count < PAGE_NAMES_MAX; page->count++) {
+        const struct conclave_entry *entry = &result->entries[page->count];
+        page->names[page->count].length = entry->name_length;
+        memcpy(page->names[page->count].bytes, entry->name, entry->name_length);
+    }
 }
 
-static enum conclave_status delete_group(struct cli *cli, const struct listing_options *options,
-                                         uint64_t *deleted) {
-    struct listing listing;
-    enum conclave_status status = listing_read(cli, options, &listing);
-    for (const struct listing_page *page = listing.pages; page; page = page->next) {
-        for (uint32_t i = 0; status == CONCLAVE_OK && i < page->count; i++) {
-            status = delete_listed(cli, &page->keys[i], options->decisions);
-            *deleted += status == CONCLAVE_OK;
-            if (status == CONCLAVE_NOT_FOUND) status = CONCLAVE_OK; // another client was faster
-        }
+static enum conclave_status read_names(struct cli *cli, const struct conclave_request *request,
+                                       struct listed_names *page) {
+    struct answer answer = {.read = copy_names, .context = page};
+    page->count = 0;
+    return answer_wait(cli, &answer, conclave_call(cli->handle, request, answer_told, &answer));
+}
+
+static enum conclave_status read_next_names(const struct prefix_deletion *deletion, uint16_t mode,
+                                            uint32_t count, struct listed_names *page) {
+    const struct conclave_request range = {.operation = CONCLAVE_OP_RANGE,
+                                           .mode = mode | CONCLAVE_RANGE_NAMES | CONCLAVE_ANY_BYTES,
+                                           .name = deletion->prefix,
+                                           .name_length = deletion->prefix_length,
+                                           .value = deletion->after.bytes,
+                                           .value_length = deletion->after.length,
+                                           .count = count};
+    return read_names(deletion->cli, &range, page);
+}
+
+static enum conclave_status delete_name(struct prefix_deletion *deletion,
+                                        const struct listed_name *name, uint32_t operation) {
+    const struct conclave_request request = {.operation = operation,
+                                             .mode = CONCLAVE_ANY_BYTES,
+                                             .name = name->bytes,
+                                             .name_length = name->length};
+    struct cli *cli = deletion->cli;
+    struct answer answer = {0};
+    enum conclave_status status =
+        answer_wait(cli, &answer, conclave_call(cli->handle, &request, answer_told, &answer));
+    deletion->after = *name;
+    deletion->deleted += status == CONCLAVE_OK;
+    return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status; // another client was faster
+}
+
+// Keys that the caller may not read must stay, and a deletion needs only `write`. So a condition
+// demands `read` for the whole range. If it is false, other clients have added or deleted keys
+// since `count` was read, but the permission is proven.
+static enum conclave_status delete_readable(struct prefix_deletion *deletion,
+                                            const struct listed_name *first,
+                                            const struct listed_name *end, uint64_t count) {
+    struct conclave_step steps[2];
+    steps[0] = steps[1] = (struct conclave_step){CONCLAVE_DO_DELETE_RANGE, .name = first->bytes,
+                                                 .name_length = first->length, .value = end->bytes,
+                                                 .value_length = end->length};
+    steps[0].kind = CONCLAVE_IF_RANGE;
+    steps[0].revision = UINT64_MAX;
+    steps[0].count = count;
+    const struct conclave_result *result;
+    enum conclave_status status = conclave_transact(deletion->cli->handle, steps, 2, &result);
+    if (status == CONCLAVE_OK && !result->succeeded) {
+        conclave_free(result);
+        status = conclave_transact(deletion->cli->handle, &steps[1], 1, &result);
     }
-    listing_free(&listing);
+    if (status == CONCLAVE_OK) deletion->deleted += result->count;
+    conclave_free(result);
     return status;
 }
 
+// The range ends right after its last key, so that it needs no permission for the names beyond.
+static enum conclave_status delete_batch(struct prefix_deletion *deletion,
+                                         const struct listed_name *first, uint32_t count) {
+    struct listed_name end;
+    end.length = conclave_prefix_end(deletion->prefix, deletion->prefix_length, end.bytes);
+    const struct conclave_request scan = {.operation = CONCLAVE_OP_SCAN,
+                                          .mode = CONCLAVE_SCAN_NAMES | CONCLAVE_ANY_BYTES,
+                                          .name = first->bytes,
+                                          .name_length = first->length,
+                                          .value = end.bytes,
+                                          .value_length = end.length,
+                                          .count = 1,
+                                          .skip = count - 1};
+    struct listed_names last;
+    enum conclave_status status = read_names(deletion->cli, &scan, &last);
+    if (status != CONCLAVE_OK) return status;
+    if (last.count > 0)
+        end.length = conclave_name_end(last.names->bytes, last.names->length, end.bytes);
+    status = delete_readable(deletion, first, &end, last.count > 0 ? count : last.total);
+    if (status != CONCLAVE_OK) return status;
+    if (last.count > 0) deletion->after = *last.names;
+    deletion->is_complete = last.total <= count;
+    return status;
+}
+
+// A range can be refused although its first key could be deleted: it reaches beyond a permission,
+// it has grown, or its steps need an upload while the disks are full. Then a shorter one follows,
+// so the deletion stops only at a key that is refused by itself.
+static enum conclave_status delete_keys(struct prefix_deletion *deletion) {
+    for (uint32_t most = BATCH_KEYS_MAX; !deletion->is_complete;) {
+        struct listed_names next;
+        enum conclave_status status = read_next_names(deletion, 0, 1, &next);
+        if (status != CONCLAVE_OK || next.count == 0) return status;
+        uint32_t count = next.total < most ? (uint32_t)next.total : most;
+        deletion->is_complete = next.total == 1;
+        status = count > 1 ? delete_batch(deletion, next.names, count)
+                           : delete_name(deletion, next.names, CONCLAVE_OP_DELETE);
+        bool is_refused =
+            status == CONCLAVE_DENIED || status == CONCLAVE_TOO_LARGE || status == CONCLAVE_FULL;
+        if (status == CONCLAVE_OK)
+            most = most < BATCH_KEYS_MAX / 2 ? 2 * most : BATCH_KEYS_MAX;
+        else if (is_refused && count > 1)
+            most = (count + 7) / 8;
+        else
+            return status;
+    }
+    return CONCLAVE_OK;
+}
+
+static enum conclave_status forget_singly(struct prefix_deletion *deletion) {
+    struct listed_names page;
+    enum conclave_status status;
+    do {
+        status = read_next_names(deletion, CONCLAVE_RANGE_DECISIONS, PAGE_NAMES_MAX, &page);
+        for (uint32_t i = 0; status == CONCLAVE_OK && i < page.count; i++)
+            status = delete_name(deletion, &page.names[i], CONCLAVE_OP_FORGET);
+    } while (status == CONCLAVE_OK && page.count > 0 && page.count < page.total);
+    return status;
+}
+
+static enum conclave_status forget_decisions(struct prefix_deletion *deletion) {
+    const struct conclave_request request = {.operation = CONCLAVE_OP_FORGET_PREFIX,
+                                             .name = deletion->prefix,
+                                             .name_length = deletion->prefix_length};
+    struct cli *cli = deletion->cli;
+    for (;;) {
+        struct answer answer = {0};
+        enum conclave_status status =
+            answer_wait(cli, &answer, conclave_call(cli->handle, &request, answer_told, &answer));
+        if (status == CONCLAVE_BAD_REQUEST) return forget_singly(deletion); // below level 15
+        if (status != CONCLAVE_OK) return status;
+        deletion->deleted += answer.result.count;
+        if (answer.result.next == 0) return status;
+    }
+}
+
 int keys_delete(struct cli *cli, const char *prefix, size_t length, bool decisions) {
-    const struct listing_options options = {
-        .prefix = prefix, .prefix_length = length, .decisions = decisions, .names_only = true};
     uint64_t deleted = 0;
     enum conclave_status status;
     bool has_warned = false;
     do {
-        status = delete_group(cli, &options, &deleted);
+        struct prefix_deletion deletion = {cli, prefix, length};
+        status = decisions ? forget_decisions(&deletion) : delete_keys(&deletion);
+        deleted += deletion.deleted;
         if (status == CONCLAVE_OK && !decisions && !has_warned)
             has_warned = internal_tell_leftovers(cli, prefix, length);
     } while (status == CONCLAVE_OK && cli_next_group(cli));

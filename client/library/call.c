@@ -2,13 +2,15 @@
 // table of operations. This file checks what would get lost on the way there.
 #include <conclave/call.h>
 
+#include "feed.h"
 #include "handle.h"
 #include "operations.h"
 
 static_assert((int)CONCLAVE_LOCK_SHARED == (int)WIRE_MODE_SHARED &&
                   (int)CONCLAVE_LOCK_PERMIT == (int)WIRE_MODE_PERMIT &&
                   CONCLAVE_RANGE_NAMES == WIRE_RANGE_NAMES &&
-                  CONCLAVE_RANGE_DECISIONS == WIRE_RANGE_DECISIONS,
+                  CONCLAVE_RANGE_DECISIONS == WIRE_RANGE_DECISIONS &&
+                  CONCLAVE_SCAN_NAMES == WIRE_SCAN_NAMES,
               "the same numbers");
 static_assert(sizeof(struct conclave_request) ==
                   offsetof(struct conclave_request, ttl_ms) + sizeof(uint64_t),
@@ -32,6 +34,7 @@ static bool is_offered(enum conclave_operation operation) {
     case CONCLAVE_OP_FORGET:
     case CONCLAVE_OP_RAISE:
     case CONCLAVE_OP_CACHE:
+    case CONCLAVE_OP_FORGET_PREFIX:
     case CONCLAVE_OP_LEASE_TTL:
     case CONCLAVE_OP_HOLDERS:
     case CONCLAVE_OP_QUEUE:
@@ -43,6 +46,7 @@ static bool is_offered(enum conclave_operation operation) {
     case CONCLAVE_OP_PLACES:
     case CONCLAVE_OP_LEASE_HOLDER:
     case CONCLAVE_OP_LEASE_IDENTITIES:
+    case CONCLAVE_OP_SCAN:
     case CONCLAVE_OP_NODE_STATUS:
     case CONCLAVE_OP_NODE_COUNTERS:
     case CONCLAVE_OP_NODE_TRACES:
@@ -57,8 +61,10 @@ static bool is_offered(enum conclave_operation operation) {
 }
 
 // The protocol has these fields, but only the library fills them: a holder's note and acquire
-// flags, and a lost leader.
+// flags, a lost leader, and the other flags of a scan.
 static bool has_private_field(const struct conclave_request *request) {
+    if (request->operation == CONCLAVE_OP_SCAN)
+        return request->mode & ~(CONCLAVE_SCAN_NAMES | CONCLAVE_ANY_BYTES);
     if (request->operation == CONCLAVE_OP_NODE_STATUS) return request->token != 0;
     if (request->operation == CONCLAVE_OP_LEASE_KEEPALIVE && request->token != 0) return true;
     return request->value_length != 0 && (request->operation == CONCLAVE_OP_LEASE_GRANT ||
@@ -75,7 +81,8 @@ static bool allows_zeros(const struct conclave_request *request) {
     const struct wire_operation *row = wire_operation((uint16_t)request->operation);
     return request->mode & CONCLAVE_ANY_BYTES &&
            (row->space == WIRE_SPACE_KEY || row->names == WIRE_KEY_PREFIX ||
-            request->operation == CONCLAVE_OP_GET || request->operation == CONCLAVE_OP_FORGET);
+            request->operation == CONCLAVE_OP_GET || request->operation == CONCLAVE_OP_SCAN ||
+            request->operation == CONCLAVE_OP_FORGET);
 }
 
 static bool is_sound(const struct conclave_request *request) {

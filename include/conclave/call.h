@@ -44,6 +44,8 @@ enum conclave_operation {
     CONCLAVE_OP_FORGET = 19, // name [revision]
     CONCLAVE_OP_RAISE = 20, // name [least]
     CONCLAVE_OP_CACHE = 28, // name, lease, token. Writes of the key wait until this kept grant is back
+    // Forgets up to 1,024 decisions: result.count. Repeat it while result.next is 1. Needs level 15.
+    CONCLAVE_OP_FORGET_PREFIX = 29, // [name (the prefix)]
     CONCLAVE_OP_LEASE_TTL = 64, // lease
     CONCLAVE_OP_HOLDERS = 65, // name [space, skip]
     CONCLAVE_OP_QUEUE = 66, // name [space, skip]
@@ -55,6 +57,7 @@ enum conclave_operation {
     CONCLAVE_OP_PLACES = 75, // [name (the prefix), space, page]
     CONCLAVE_OP_LEASE_HOLDER = 76, // lease
     CONCLAVE_OP_LEASE_IDENTITIES = 78, // value (the ids, as uint64_t)
+    CONCLAVE_OP_SCAN = 89, // [name (the first key), value (the end of the range), count, skip, mode]
     CONCLAVE_OP_NODE_STATUS = 96, // [endpoint]
     CONCLAVE_OP_NODE_COUNTERS = 97, // [endpoint, skip]
     CONCLAVE_OP_NODE_TRACES = 98, // [endpoint, first_trace]
@@ -77,8 +80,10 @@ enum conclave_lock_mode {
 // Flags in `mode` of CONCLAVE_OP_RANGE.
 #define CONCLAVE_RANGE_NAMES     1u // leave out the values
 #define CONCLAVE_RANGE_DECISIONS 2u // list decisions instead of keys
-// A flag in `mode` of PUT, DELETE, ADD, RAISE, GET, RANGE and FORGET: the name may contain zero
-// bytes. The results have such names in `entries` (conclave/keys.h); other fields are C strings.
+// A flag in `mode` of CONCLAVE_OP_SCAN, whose result.count includes the keys that it skips.
+#define CONCLAVE_SCAN_NAMES 2u // leave out the values
+// A flag in `mode` of PUT, DELETE, ADD, RAISE, GET, RANGE, SCAN and FORGET: the name may contain
+// zeros. The results have such names in `entries` (conclave/keys.h); other fields are C strings.
 #define CONCLAVE_ANY_BYTES 0x8000u
 
 // Start with zeros, and set only the fields of the operation. The fields of a union share one place.

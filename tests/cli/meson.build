@@ -16,6 +16,8 @@ test('cli_results', python_test, args: [meson.project_build_root(), files('test_
   depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: 300, priority: 12)
 test('cli_defaults', python_test, args: [meson.project_build_root(), files('test_defaults.py')],
   depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: 300, priority: 8)
+test('cli_prefixes', python_test, args: [meson.project_build_root(), files('test_prefixes.py')],
+  depends: [conclaved, conclave_cli], suite: ['cluster', 'ci'], timeout: 300, priority: 8)
 # It measures time.
 test('transcript_in_time', transcript_runner, args: [conclave_cli, files('in_time.txt')],
   suite: ['transcript', 'release'], timeout: 180, priority: 5)

@@ -318,6 +318,7 @@ static const struct {
     {WIRE_OP_TXN, true, model_txn},
     {WIRE_OP_DECIDE, true, model_decide},
     {WIRE_OP_FORGET, true, model_forget},
+    {WIRE_OP_FORGET_PREFIX, true, model_forget_prefix},
     {WIRE_OP_UPLOAD, true, model_upload},
     {WIRE_OP_COMMIT, true, model_commit},
     {WIRE_OP_ACCESS_CHANGE, true, change_access},

@@ -217,6 +217,7 @@ struct model_answer model_raise(struct model *model, const struct history_reques
 struct model_answer model_txn(struct model *model, const struct history_request *request);
 struct model_answer model_decide(struct model *model, const struct history_request *request);
 struct model_answer model_forget(struct model *model, const struct history_request *request);
+struct model_answer model_forget_prefix(struct model *model, const struct history_request *request);
 struct model_answer model_commit(struct model *model, const struct history_request *request);
 struct model_answer model_upload(struct model *model, const struct history_request *request);
 struct model_answer model_expire_keys(struct model *model, const struct history_request *request);

@@ -232,6 +232,13 @@ struct model_answer model_decide(struct model *m, const struct history_request *
 }
 
 // Deletes the value, but the name stays closed.
+static void close_name(struct model *m, struct model_key *decision) {
+    report_key(m, decision, WIRE_WHAT_DELETED, WIRE_SPACE_DECISION);
+    decision->value = (struct model_text){0};
+    decision->modified = m->index;
+    decision->forgotten_ns = m->time_ns;
+}
+
 struct model_answer model_forget(struct model *m, const struct history_request *r) {
     struct model_key *decision = model_key(&m->decisions, model_name(m, r->name));
     if (decision == NULL || decision->forgotten_ns != 0) return model_refusal(WIRE_NOT_FOUND);
@@ -240,10 +247,19 @@ struct model_answer model_forget(struct model *m, const struct history_request *
         answer.status = WIRE_CONFLICT;
         return answer;
     }
-    report_key(m, decision, WIRE_WHAT_DELETED, WIRE_SPACE_DECISION);
-    decision->value = (struct model_text){0};
-    decision->modified = m->index;
-    decision->forgotten_ns = m->time_ns;
+    close_name(m, decision);
+    return answer;
+}
+
+struct model_answer model_forget_prefix(struct model *m, const struct history_request *r) {
+    struct model_answer answer = {0};
+    for (struct model_key *key = m->decisions.key; key < m->decisions.key + m->decisions.count;
+         key++) {
+        if (key->forgotten_ns != 0 || !model_begins(key->name, model_name(m, r->name))) continue;
+        if (answer.total == 1024) return (struct model_answer){.next_page = 1, .total = 1024};
+        close_name(m, key);
+        answer.total++;
+    }
     return answer;
 }
 

@@ -20,6 +20,8 @@
 #define GO_AT_ONCE 32u
 // At most this many closed names lose their owner in one entry, which takes about 100 us.
 #define DISOWNED_AT_ONCE 1024u
+// By one FORGET_PREFIX. That is the work of one slice, so the entry needs no second one.
+#define FORGOTTEN_AT_ONCE 1024u
 
 static uint32_t decision_pieces(const struct key *key) {
     return label_pieces(key->label.length) + text_pieces(key->value_length);
@@ -101,22 +103,12 @@ uint16_t decision_reserve(struct machine *m, const struct key_change *change) {
     return 0;
 }
 
-void decision_forget(struct machine *m, const struct wire_request *request,
-                     struct machine_reply *reply) {
-    const uint8_t *name = (const uint8_t *)request + sizeof *request;
-    uint32_t slot = key_find(m, WIRE_SPACE_DECISION, name, request->name_length);
-    if (slot == 0 || key_at(m, slot)->forgotten_s != 0) {
-        reply->status = WIRE_NOT_FOUND;
-        return;
-    }
+// ---------------------------------------------------------------- forgetting
+
+static void forget(struct machine *m, uint32_t slot, const uint8_t *name) {
     struct key *key = key_edit(m, slot);
-    reply->revision = key->created;
-    if (request->revision != 0 && request->revision != key->created) {
-        reply->status = WIRE_CONFLICT;
-        return;
-    }
     journal_write(m, WIRE_WHAT_DELETED, &key->label, 0, key->version, 0, 0);
-    tree_remove(&m->decided, name, request->name_length, slot);
+    tree_remove(&m->decided, name, key->label.length, slot);
     m->decided_pieces -= text_pieces(key->value_length);
     text_free(m, key->value);
     owner_charge_key(m, key, -1);
@@ -127,4 +119,58 @@ void decision_forget(struct machine *m, const struct wire_request *request,
     key->forgotten_s = decision_seconds(m->head.time_ns);
     append_forgotten(m, slot);
     limits_update_shared(m);
+}
+
+static void forget_name(struct machine *m, const struct wire_request *request,
+                        struct machine_reply *reply) {
+    uint32_t slot = key_find(m, WIRE_SPACE_DECISION, request + 1, request->name_length);
+    if (slot == 0 || key_at(m, slot)->forgotten_s != 0) {
+        reply->status = WIRE_NOT_FOUND;
+        return;
+    }
+    reply->revision = key_at(m, slot)->created;
+    if (request->revision != 0 && request->revision != reply->revision)
+        reply->status = WIRE_CONFLICT;
+    else
+        forget(m, slot, wire_request_name(request));
+}
+
+// For a prefix that the stamp may read. False: a decision with that prefix is left.
+static bool forget_readable(struct machine *m, uint32_t stamp, struct prefix prefix,
+                            struct machine_reply *reply) {
+    struct { // each decision needs the permissions of this request
+        struct wire_request request;
+        uint8_t name[WIRE_NAME_MAX];
+    } single = {{.head.flags = stamp, .op = WIRE_OP_FORGET}};
+    struct tree_span rest = key_span(m, &m->decided, prefix.bytes, prefix.length, "", 0);
+    for (; rest.keys > 0; rest.keys--, reply->total++, m->work++) {
+        struct tree_walk walk;
+        tree_walk(&walk, &m->decided, rest.before); // forgetting changes the tree
+        uint32_t slot = tree_next(&walk);
+        const struct label *label = &key_at(m, slot)->label;
+        label_copy(m, label, single.name);
+        single.request.name_length = label->length;
+        if (label->length < prefix.length || memcmp(single.name, prefix.bytes, prefix.length) != 0)
+            break;
+        uint16_t denial = machine_denial(m, &single.request);
+        if (denial != 0 && reply->total == 0) access_deny(reply, denial);
+        if (denial != 0 || reply->total == FORGOTTEN_AT_ONCE) return false;
+        forget(m, slot, single.name);
+    }
+    return true;
+}
+
+static void forget_prefix(struct machine *m, const struct wire_request *request,
+                          struct machine_reply *reply) {
+    struct prefix asked = {wire_request_name(request), request->name_length},
+                  parts[ACCESS_PREFIXES_MAX];
+    uint32_t count = access_readable(m, request->head.flags, WIRE_SPACE_KEY, asked, parts);
+    uint32_t done = 0;
+    while (done < count && forget_readable(m, request->head.flags, parts[done], reply)) done++;
+    reply->next_page = done < count && reply->status == WIRE_OK;
+}
+
+void decision_forget(struct machine *m, const struct wire_request *request,
+                     struct machine_reply *reply) {
+    (request->op == WIRE_OP_FORGET ? forget_name : forget_prefix)(m, request, reply);
 }

@@ -111,11 +111,12 @@ bool restore_admit_key(struct machine *m, uint32_t slot) {
 bool restore_check_forgotten_decisions(struct machine *m) {
     const struct pool *keys = &m->pools[TABLE_KEY];
     uint32_t left = m->in.forgotten, prev = 0;
+    uint32_t least_step = machine_has(m, FEATURE_FORGET_PREFIX) ? 0 : 1; // between their revisions
     for (uint32_t at = m->forgotten; at != 0; at = key_at(m, at)->lease_next) {
         if (!table_has(m, TABLE_KEY, at) || left-- == 0) return false;
         const struct key *key = key_at(m, at);
         if (!key_is_forgotten(key) || key->lease_prev != prev) return false;
-        if (prev != 0 && key->modified <= key_at(m, prev)->modified) return false;
+        if (prev != 0 && key->modified < key_at(m, prev)->modified + least_step) return false;
         if (m->forgotten_owned == 0 && key->owner != 0) m->forgotten_owned = at;
         prev = at;
     }

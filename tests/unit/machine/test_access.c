@@ -107,7 +107,8 @@ static void no_operation_is_free_by_mistake(void **state) {
                                                  WIRE_OP_COMMIT,       WIRE_OP_FEED,
                                                  WIRE_OP_BARRIER,      WIRE_OP_SCAN,
                                                  WIRE_OP_RIGHTS,       WIRE_OP_READ_RESULTS,
-                                                 WIRE_OP_SUBSCRIBE,    WIRE_OP_ACKNOWLEDGE};
+                                                 WIRE_OP_SUBSCRIBE,    WIRE_OP_ACKNOWLEDGE,
+                                                 WIRE_OP_FORGET_PREFIX};
     for (uint16_t op = 1; op < 128; op++) {
         bool listed = false;
         for (size_t i = 0; i < sizeof checked_elsewhere / sizeof *checked_elsewhere; i++)
@@ -135,6 +136,7 @@ static void each_operation_stops_at_the_prefix(void **state) {
         {{WIRE_OP_PUT}, WIRE_MAY_WRITE},
         {{WIRE_OP_DELETE}, WIRE_MAY_WRITE},
         {{WIRE_OP_FORGET}, WIRE_MAY_WRITE},
+        {{WIRE_OP_FORGET_PREFIX}, WIRE_MAY_READ},
         {{WIRE_OP_DECIDE}, WIRE_MAY_READ},
         {{WIRE_OP_ADD}, WIRE_MAY_READ},
         {{WIRE_OP_RAISE}, WIRE_MAY_READ},
@@ -163,6 +165,28 @@ static void each_operation_stops_at_the_prefix(void **state) {
     DENIED(as(&alice, (struct ask){WIRE_OP_ACQUIRE_ALL, .lease = lease, .value = wanted,
                                    .value_length = sizeof wanted - 1}),
            WIRE_MAY_LOCK);
+}
+
+static bool is_decided(const char *name) {
+    struct ask get = {WIRE_OP_GET, WIRE_SPACE_DECISION, .name = name};
+    return read_as(&admin, get, NULL, NULL).status == WIRE_OK;
+}
+
+static void a_prefix_is_forgotten_only_as_far_as_it_is_permitted(void **state) {
+    static const char *const names[] = {"a/1", "a/2", "b/unreadable", "c/1", "d/read-only", "e/1"};
+    set_role("a", (struct rule[]){{RW, "a/"},
+                                  {WIRE_MAY_WRITE, "b/"},
+                                  {RW, "c/"},
+                                  {WIRE_MAY_READ, "d/"},
+                                  {RW, "e/"},
+                                  {0}});
+    for (int i = 0; i < 6; i++) OK(as(&admin, (struct ask){WIRE_OP_DECIDE, .name = names[i]}));
+    struct machine_reply reply = as(&alice, (struct ask){WIRE_OP_FORGET_PREFIX});
+    OK(reply);
+    assert_int_equal(reply.total, 3);
+    assert_int_equal(reply.next_page, 1);
+    DENIED(as(&alice, (struct ask){WIRE_OP_FORGET_PREFIX}), WIRE_MAY_WRITE);
+    for (int i = 0; i < 6; i++) assert_int_equal(is_decided(names[i]), i == 2 || i >= 4);
 }
 
 static void each_byte_of_a_prefix_counts(void **state) {
@@ -453,6 +477,7 @@ SUITE(machine_access) {
     const struct CMUnitTest tests[] = {
         TEST(no_operation_is_free_by_mistake),
         TEST(each_operation_stops_at_the_prefix),
+        TEST(a_prefix_is_forgotten_only_as_far_as_it_is_permitted),
         TEST(each_byte_of_a_prefix_counts),
         TEST(no_part_of_a_transaction_is_left_out),
         TEST(lists_leave_out_what_may_not_be_read),

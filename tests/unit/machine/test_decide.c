@@ -254,6 +254,41 @@ static void the_longest_forgotten_makes_room(void **state) {
     lab_close(lab);
 }
 
+static void assert_forgot(struct machine_reply reply, uint64_t count, bool has_more) {
+    assert_int_equal(reply.status, WIRE_OK);
+    assert_int_equal(reply.total, count);
+    assert_int_equal(reply.next_page, has_more);
+}
+
+// 1,111 of the numbers below 2,100 begin with 1.
+static void a_prefix_is_forgotten_in_batches_and_a_retry_forgets_no_more(void **state) {
+    struct machine_limits roomy = limits;
+    roomy.keys = 8 * 2100;
+    struct lab *lab = lab_open(&roomy);
+    lab_raise_to(lab, FEATURE_FORGET_PREFIX, 0);
+    struct client a = client_open(lab);
+    for (uint32_t i = 0; i < 2100; i++) assert_int_equal(decide_number(lab, &a, i), WIRE_OK);
+    (void)put(lab, &a, "1", "a key");
+    const struct ask ones = {.op = WIRE_OP_FORGET_PREFIX, .name = "1"};
+    assert_forgot(client_do(lab, &a, ones), 1024, true);
+    assert_forgot(client_again(lab, &a, ones, a.sequence), 1024, true);
+    struct stream stream = stream_of(lab);
+    struct lab *other = lab_restored(&roomy, &stream);
+    struct client b = a;
+    for (struct lab *at = lab; at != NULL; at = at == lab ? other : NULL) {
+        struct client *client = at == lab ? &a : &b;
+        assert_forgot(client_do(at, client, ones), 87, false);
+        assert_forgot(client_do(at, client, ones), 0, false);
+        assert_int_equal(decide_number(at, client, 1999), WIRE_COMPACTED);
+        assert_value(at, "1", "a key");
+        assert_forgot(client_do(at, client, (struct ask){WIRE_OP_FORGET_PREFIX}), 989, false);
+    }
+    assert_equal_machines(lab, other);
+    stream_free(&stream);
+    lab_close(other);
+    lab_close(lab);
+}
+
 SUITE(machine_decide) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_proposal_wins),
@@ -265,6 +300,7 @@ SUITE(machine_decide) {
         cmocka_unit_test(decisions_of_before_leave_room_for_keys),
         cmocka_unit_test(a_forgotten_name_stays_closed),
         cmocka_unit_test(the_longest_forgotten_makes_room),
+        cmocka_unit_test(a_prefix_is_forgotten_in_batches_and_a_retry_forgets_no_more),
     };
     return cmocka_run_group_tests_name("machine_decide", tests, NULL, NULL);
 }

@@ -327,6 +327,10 @@ static struct ask some_change(struct run *r, const struct actor *actor, uint8_t 
         return ask;
     }
     ask = named((uint32_t)draw(r, NAMES), ask);
+    if (ask.op == WIRE_OP_FORGET && r->model->level >= FEATURE_FORGET_PREFIX && one_in(r, 4)) {
+        ask.op = WIRE_OP_FORGET_PREFIX;
+        ask.name_length -= ask.name_length > 1; // the names differ in their last byte
+    }
     if (ask.op == WIRE_OP_DELETE && keys->count > 0 && one_in(r, 2)) { // perhaps a sequential one
         struct model_text name = keys->key[draw(r, keys->count)].name;
         ask.name = name.bytes;

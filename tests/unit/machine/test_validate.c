@@ -45,6 +45,7 @@ static const struct ask good[] = {
     {.op = WIRE_OP_DECIDE, .session = 3, .sequence = 2, .name = "name"},
     {.op = WIRE_OP_DELETE, .session = 3, .sequence = 2, .name = "name"},
     {.op = WIRE_OP_FORGET, .session = 3, .sequence = 2, .name = "name"},
+    {.op = WIRE_OP_FORGET_PREFIX, .session = 3, .sequence = 2, .name = "name"},
     {.op = WIRE_OP_GET, .sequence = 12, .name = "name", .mode = WIRE_SPACE_KEY},
     {.op = WIRE_OP_RANGE, .sequence = 12, .name = "name"},
     {.op = WIRE_OP_LEASE_TTL, .sequence = 12, .lease = 9},
@@ -126,6 +127,8 @@ static uint32_t may_use(uint16_t op) {
         return MODE | VALUE | LEASE | TOKEN;
     case WIRE_OP_DECIDE:
         return VALUE;
+    case WIRE_OP_FORGET_PREFIX:
+        return NAME;
     case WIRE_OP_DELETE:
     case WIRE_OP_FORGET:
     case WIRE_OP_STATUS:
