@@ -66,7 +66,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "base/settings": ("settings.h variables.h", ""),
     "protocol/wire": ("address.h command_pack.h conclave_wire.h conclave_ops.h feature_levels.h members.h operations.h "
         "path.h operations.def node_report.h number_clock.h wire.h commit.h feed.h byzantine.h "
-        "local_backup.h node_counters.def",
+        "lists.h local_backup.h node_counters.def",
         ""),
     "protocol/names": ("names.h gso.h sender.h", "protocol/wire"),
     "tools/remote": ("byte_array.h grpc.h login.h", "protocol/names"),

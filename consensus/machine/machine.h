@@ -205,7 +205,8 @@ enum machine_fault machine_fault(const struct machine *machine);
 // Slices change neither the state nor the replies, so nodes need not agree on them.
 //
 // *Work* counts the objects that entries and listings visit. A unit takes up to a microsecond.
-uint64_t machine_work(const struct machine *machine); // so far. It only rises
+uint64_t machine_work(const struct machine *machine);      // so far. It only rises
+uint64_t machine_list_work(const struct machine *machine); // the same for the reads of lists.h
 // From now on, an entry stops when it has done this much work, and its reply is `unfinished`. Its
 // last step may go beyond that. docs/reference/limits.md has the longest steps, such as the search
 // for the session that has been idle longest.
@@ -224,7 +225,8 @@ uint32_t machine_weigh(const struct machine *machine, const struct wire_request 
 // Answers a read (wire_op_is_read) from the current state, at cluster time time_ns. Writes at most
 // WIRE_ANSWER_MAX bytes to `value`, which must be aligned to 8, and returns their number.
 // reply->claim_slot is set as in machine_apply(). So after a change of leader, the new leader
-// learns the addresses of the clients that ask about their claims.
+// learns the addresses of the clients that ask about their claims. The machine also keeps the lists
+// that reads have begun (lists.h), but they are no part of the state.
 uint32_t machine_query(const struct machine *machine, uint64_t time_ns,
                        const struct wire_request *request, struct machine_reply *reply,
                        void *value);

@@ -15,6 +15,6 @@ machine_lib = static_library('conclave_machine',
   'snapshot/room.c', 'snapshot/units.c',
   'apply/machine.c', 'apply/level.c', 'apply/growth.c', 'apply/txn.c', 'apply/rebuild.c', 'apply/move.c',
   'apply/condition.c', 'apply/commit.c', 'apply/action.c', 'apply/outcome.c', 'apply/digest.c', 'apply/warm.c',
-  'apply/weight.c',
+  'apply/weight.c', 'apply/list.c', 'apply/list_copy.c', 'apply/list_room.c',
   dependencies: [containers_dep, operations_dep, machine_hash], c_args: server_cpu_args)
 machine_dep = declare_dependency(link_with: machine_lib, dependencies: [containers_dep, operations_dep])

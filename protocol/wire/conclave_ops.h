@@ -114,10 +114,11 @@ enum wire_put : uint8_t {
         uint64_t stream;      /* BACKUP */                                                         \
         uint64_t now_s;       /* ACCESS_CHANGE, NOTE_EARLY: the leader's wall clock */             \
         uint64_t ago_ns;      /* WATCH with revision 0 */                                          \
+        uint64_t first_part;  /* READ_LIST */                                                      \
     };                                                                                             \
     union {                                                                                        \
         uint64_t token;         /* fencing token of a grant */                                     \
-        uint64_t nonce;         /* SESSION_OPEN: random, not 0 */                                  \
+        uint64_t nonce;         /* SESSION_OPEN, LIST: random, not 0 */                            \
         uint64_t delay_ms;      /* LEASE_GRANT: lock-delay */                                      \
         uint64_t claim;         /* CANCEL, CLAIM */                                                \
         uint64_t acquire_flags; /* LOCK_ACQUIRE, LEASE_KEEPALIVE */                                \
@@ -129,6 +130,7 @@ enum wire_put : uint8_t {
         uint64_t fingerprint;   /* ACCESS_CHANGE, NOTE_EARLY */                                    \
         uint64_t upload;        /* UPLOAD, COMMIT, READ_PART */                                    \
         uint64_t state_hash;    /* TICK */                                                         \
+        uint64_t list_id;       /* READ_LIST */                                                    \
     };                                                                                             \
     union {                                                                                        \
         uint64_t amount;                                                                           \
@@ -147,6 +149,8 @@ enum wire_put : uint8_t {
         uint64_t taken_s;     /* BACKUP_SAVED */                                                   \
         uint64_t timeout_us;  /* SUBSCRIBE */                                                      \
         uint64_t level;       /* RAISE_LEVEL */                                                    \
+        uint64_t most;        /* LIST */                                                           \
+        uint64_t proof;       /* reads of parts, see lists.h */                                    \
     }
 
 struct wire_request { // followed by name, then value, then zero padding to 8
@@ -230,6 +234,7 @@ enum wire_status_code : uint16_t {
         uint64_t renewed;      /* KEEPALIVE_MANY: one bit for each of the first 64 leases */       \
         uint64_t dates;        /* with WIRE_DENIED_REVOKED: 0, or see wire_dates_encode() */       \
         uint64_t term;         /* SUBSCRIBE */                                                     \
+        uint64_t proof;        /* LIST and reads of parts, see lists.h */                          \
         uint64_t leader;       /* with WIRE_NOT_LEADER: its node id */                             \
     };                                                                                             \
     union {                                                                                        \
@@ -247,6 +252,7 @@ enum wire_status_code : uint16_t {
         uint64_t leader_lease;    /* LEADER */                                                     \
         uint64_t renewed_more;    /* KEEPALIVE_MANY: the other leases */                           \
         uint64_t before_s;        /* ACCESS_CHANGE: the name's limit */                            \
+        uint64_t part;            /* reads of parts */                                             \
         uint64_t leader_endpoint; /* with WIRE_NOT_LEADER */                                       \
     }
 

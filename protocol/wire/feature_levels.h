@@ -77,6 +77,7 @@ enum feature {
     FEATURE_OPEN_LOCKS = 15,   // WIRE_OP_OPEN_LOCKS, and locks can be closed for the longest TTL
     FEATURE_ROLE_REMOVAL = 15, // the members of a removed role lose its name
     FEATURE_PIN_QUOTAS = 15,   // a pinned value counts for its reader
+    FEATURE_LISTS = 15,        // everything in lists.h
 
     FEATURE_FORGET_PREFIX = 15, // WIRE_OP_FORGET_PREFIX
 };

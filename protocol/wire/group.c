@@ -81,6 +81,7 @@ bool wire_request_is_of(const struct wire_request *request, uint32_t group) {
     case WIRE_INSPECTED_LEASE:
     case WIRE_KEY_PREFIX:
     case WIRE_CLAIM_PREFIX:
+    case WIRE_LISTED:
         return true;
     case WIRE_WANTED_LOCKS:
         return wanted_belong_to(request, group);

@@ -2,7 +2,7 @@
 // that a later version can give it a meaning.
 #include "operations.h"
 
-#include "feed.h"
+#include "lists.h"
 #include "local_backup.h"
 #include "members.h"
 
@@ -44,6 +44,10 @@ enum {
     TAKEN = WIRE_FIELD_AMOUNT,
     NOW = WIRE_FIELD_LEASE,
     FINGERPRINT = WIRE_FIELD_TOKEN,
+    FIRST_PART = WIRE_FIELD_LEASE,
+    LIST_ID = WIRE_FIELD_TOKEN,
+    MOST = WIRE_FIELD_AMOUNT,
+    PROOF = WIRE_FIELD_AMOUNT,
     READ = WIRE_MAY_READ,
     WRITE = WIRE_MAY_WRITE,
     LOCK = WIRE_MAY_LOCK,
@@ -146,6 +150,14 @@ static bool get_fits(const struct wire_request *r, const uint8_t *value) {
 
 static bool range_fits(const struct wire_request *r, const uint8_t *value) {
     return r->value_length <= WIRE_NAME_MAX;
+}
+
+static bool list_fits(const struct wire_request *r, const uint8_t *value) {
+    if (!wire_listing_has_keys(r->mode))
+        return (r->value_length | r->count | r->most) == 0 &&
+               (r->mode != WIRE_LISTING_LEASES || r->name_length == 0);
+    return range_fits(r, value) && r->count <= WIRE_LISTING_FLAGS &&
+           (wire_listing_is_range(r->mode) || !(r->count & WIRE_LISTING_AFTER));
 }
 
 static bool watch_fits(const struct wire_request *r, const uint8_t *value) {

@@ -101,6 +101,7 @@ enum wire_names : uint8_t { // what a request refers to
     WIRE_KEY_PREFIX,        // the keys with a prefix that the caller may read
     WIRE_CLAIM_PREFIX,      // the same for the space in `mode`
     WIRE_WATCHED,           // a name or a prefix, as `mode` says, that the caller may read
+    WIRE_LISTED,            // what the enum wire_listing in `mode` says
 };
 
 enum wire_urgency : uint8_t {

@@ -128,7 +128,7 @@ struct history_part *history_add_part(struct history *history, struct history_li
 
 uint8_t history_space(uint16_t op, uint8_t mode) {
     if (op == HISTORY_OP_EVENT) return mode;
-    if (op == WIRE_OP_UPLOAD || op == WIRE_OP_SCAN) return WIRE_SPACE_KEY;
+    if (op == WIRE_OP_UPLOAD || op == WIRE_OP_SCAN || op == WIRE_OP_LIST) return WIRE_SPACE_KEY;
     if (op == WIRE_OP_FORGET_PREFIX) return WIRE_SPACE_DECISION;
     if (op == WIRE_OP_RANGE)
         return mode & WIRE_RANGE_DECISIONS ? WIRE_SPACE_DECISION : WIRE_SPACE_KEY;

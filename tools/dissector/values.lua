@@ -114,6 +114,8 @@ local OF_REPLIES = {
     backup = values.show_data,
     read_part = values.show_data,
     read_results = values.show_data,
+    list = values.show_data,
+    read_list = values.show_data,
     commit = show_outcome,
 }
 -- By enum wire_tells.

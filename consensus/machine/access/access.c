@@ -155,6 +155,14 @@ static uint16_t missing_for_prefix(const struct machine *m, uint32_t stamp, uint
     return WIRE_MAY_READ;
 }
 
+// As for SCAN, LEASE_LIST, RANGE and PLACES.
+static uint16_t missing_for_list(const struct machine *m, uint32_t stamp, enum wire_listing listing,
+                                 struct prefix prefix) {
+    if (wire_listing_is_range(listing)) return 0;
+    if (listing == WIRE_LISTING_LEASES) return missing_for_cluster(m, stamp, WIRE_MAY_MONITOR);
+    return missing_for_prefix(m, stamp, listing, prefix);
+}
+
 static uint16_t missing_for_watch(const struct machine *m, uint32_t stamp, uint8_t mode,
                                   struct prefix name) {
     uint8_t space = mode & (uint8_t)~WIRE_WATCH_PREFIX;
@@ -378,6 +386,8 @@ uint16_t access_check_names(const struct machine *m, const struct wire_request *
         return missing_for_prefix(m, stamp, WIRE_SPACE_KEY, name);
     case WIRE_CLAIM_PREFIX:
         return missing_for_prefix(m, stamp, request->mode, name);
+    case WIRE_LISTED:
+        return missing_for_list(m, stamp, request->mode, name);
     case WIRE_WATCHED:
         return missing_for_watch(m, stamp, request->mode, name);
     case WIRE_INSPECTED_LEASE: // who may list leases may also read each one

@@ -101,4 +101,7 @@ command_fn level_store_acknowledged;
 // events, so its client gets WIRE_COMPACTED.
 void level_skip_numbers(struct machine *m, uint64_t skip, uint64_t complete_from);
 
+// list.c
+query_fn list_answer, list_answer_part;
+
 #endif

@@ -43,6 +43,10 @@ struct machine_region machine_move(struct machine *m, void *memory,
     MOVE_ARRAY(names.nodes, m->pools[TABLE_KEY].high);
     m->decided.nodes = m->internal.nodes = m->names.nodes;
     m->commit = larger->commit;
+    uint64_t list_work = m->lists.work;
+    m->lists = larger->lists; // their clients begin again
+    m->lists.machine = m;
+    m->lists.work = list_work;
     for (uint32_t t = 0; t < TABLES; t++) pool_move(&m->pools[t], &larger->pools[t], move);
     wheel_move(&m->lease_wheel, &larger->lease_wheel);
     wheel_move(&m->wait_wheel, &larger->wait_wheel);

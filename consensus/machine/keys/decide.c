@@ -107,6 +107,7 @@ uint16_t decision_reserve(struct machine *m, const struct key_change *change) {
 
 static void forget(struct machine *m, uint32_t slot, const uint8_t *name) {
     struct key *key = key_edit(m, slot);
+    save_for_lists(m, TABLE_KEY, slot);
     journal_write(m, WIRE_WHAT_DELETED, &key->label, 0, key->version, 0, 0);
     tree_remove(&m->decided, name, key->label.length, slot);
     m->decided_pieces -= text_pieces(key->value_length);

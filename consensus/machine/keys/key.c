@@ -106,6 +106,7 @@ static void key_write_event(struct machine *m, uint32_t slot, enum wire_what wha
 void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
     const struct key *key = key_at(m, slot);
     uint8_t name[WIRE_NAME_MAX];
+    save_for_lists(m, TABLE_KEY, slot);
     m->work += 1 + (key->label.length + key->value_length) / 128u; // each piece can miss the cache
     if (key->form != 0) key_clear_form(m, slot, NULL);
     key_write_event(m, slot, why);
@@ -120,6 +121,7 @@ void key_destroy(struct machine *m, uint32_t slot, enum wire_what why) {
 }
 
 static void key_store(struct machine *m, const struct key_change *change) {
+    save_for_lists(m, TABLE_KEY, change->slot);
     struct key *key = key_edit(m, change->slot);
     uint32_t length = change->value_length;
     if (__builtin_expect(key->form != 0, 0)) key_clear_form(m, change->slot, change);
@@ -137,6 +139,7 @@ static void key_store(struct machine *m, const struct key_change *change) {
 }
 
 void key_reset_history(struct machine *m, uint32_t slot) {
+    save_for_lists(m, TABLE_KEY, slot);
     struct key *key = pool_edit(&m->pools[TABLE_KEY], slot);
     key->created = m->number;
     key->version = 0;

@@ -171,6 +171,18 @@ query_fn key_scan;
 // Writes a struct wire_key with its form but without the name, the value, and zero padding to 8.
 // Returns the length without the padding.
 uint32_t key_describe(const struct machine *m, uint32_t slot, uint8_t *out);
+// Writes the key as SCAN does, and returns the length. `stamp`: of the reader of an internal key.
+uint32_t key_write_listed(const struct machine *m, uint32_t slot, bool with_value, uint32_t stamp,
+                          void *out);
+struct key_bounds { // as in SCAN
+    const void *from, *to;
+    uint32_t from_length, to_length;
+    bool after;
+};
+// The keys between the bounds that the stamp may read: at most ACCESS_PREFIXES_MAX spans, in order.
+// Returns their number. None of them is empty.
+uint32_t key_readable_spans(const struct machine *m, const struct tree *tree, uint32_t stamp,
+                            struct key_bounds bounds, struct tree_span *spans);
 // The keys from `from` up to, but not including, `to`. An empty name means no bound.
 struct tree_span key_span(const struct machine *m, const struct tree *tree, const void *from,
                           uint32_t from_length, const void *to, uint32_t to_length);

@@ -84,6 +84,23 @@ struct tree_span key_span(const struct machine *m, const struct tree *tree, cons
                     to_length > 0 ? count_before(m, tree, to, to_length, false) : UINT32_MAX);
 }
 
+uint32_t key_readable_spans(const struct machine *m, const struct tree *tree, uint32_t stamp,
+                            struct key_bounds bounds, struct tree_span *spans) {
+    struct prefix parts[ACCESS_PREFIXES_MAX];
+    uint8_t space = tree == &m->internal ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
+    uint32_t count = access_readable(m, stamp, space, (struct prefix){(const uint8_t *)""}, parts);
+    uint32_t first = count_before(m, tree, bounds.from, bounds.from_length, bounds.after);
+    uint32_t end = bounds.to_length > 0 ? count_before(m, tree, bounds.to, bounds.to_length, false)
+                                        : UINT32_MAX;
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        spans[found] =
+            cut_span(span_of_prefix(m, tree, parts[i].bytes, parts[i].length), first, end);
+        found += spans[found].keys > 0;
+    }
+    return found;
+}
+
 struct page { // of a list
     uint8_t *out;
     uint32_t bytes;
@@ -124,6 +141,13 @@ static uint32_t hide_grantor(const struct machine *m, uint32_t stamp, struct wir
     told->value_length = (uint16_t)machine_hide_grantor(
         m, stamp, name, told->name_length, name + told->name_length, told->value_length);
     return PADDED((uint32_t)sizeof *told + told->name_length + told->value_length);
+}
+
+uint32_t key_write_listed(const struct machine *m, uint32_t slot, bool with_value, uint32_t stamp,
+                          void *out) {
+    uint32_t bytes = write_key(m, slot, with_value, out, WIRE_ANSWER_MAX);
+    if (key_form(key_at(m, slot)) != 0) add_form(key_at(m, slot), out);
+    return stamp != 0 ? hide_grantor(m, stamp, out) : bytes;
 }
 
 static void list_span(const struct machine *m, const struct tree *tree, struct tree_span span,
@@ -169,24 +193,19 @@ uint32_t key_scan(const struct machine *m, uint64_t time_ns, const struct wire_r
                   struct machine_reply *reply, void *out) {
     uint8_t space = request->mode & WIRE_SCAN_INTERNAL ? WIRE_SPACE_INTERNAL : WIRE_SPACE_KEY;
     const struct tree *tree = space == WIRE_SPACE_INTERNAL ? &m->internal : &m->names;
-    struct prefix parts[ACCESS_PREFIXES_MAX];
+    const struct key_bounds bounds = {wire_request_name(request), wire_request_value(request),
+                                      request->name_length, request->value_length,
+                                      request->mode & WIRE_SCAN_AFTER};
+    struct tree_span spans[ACCESS_PREFIXES_MAX];
     struct page page = begin_page(request, out, !(request->mode & WIRE_SCAN_NAMES));
-    uint32_t count =
-        access_readable(m, request->head.flags, space, (struct prefix){(const uint8_t *)""}, parts);
-    uint32_t first = count_before(m, tree, wire_request_name(request), request->name_length,
-                                  request->mode & WIRE_SCAN_AFTER);
-    uint32_t end = request->value_length > 0 ? count_before(m, tree, wire_request_value(request),
-                                                            request->value_length, false)
-                                             : UINT32_MAX;
+    uint32_t count = key_readable_spans(m, tree, request->head.flags, bounds, spans);
     uint64_t skip = request->skip;
     if (space == WIRE_SPACE_INTERNAL) page.stamp = request->head.flags;
     for (uint32_t i = 0; i < count; i++) {
-        struct tree_span span =
-            cut_span(span_of_prefix(m, tree, parts[i].bytes, parts[i].length), first, end);
-        uint32_t skipped = (uint32_t)min_u64(skip, span.keys);
+        uint32_t skipped = (uint32_t)min_u64(skip, spans[i].keys);
         skip -= skipped;
-        reply->total += span.keys;
-        list_span(m, tree, cut_span(span, span.before + skipped, end), &page);
+        reply->total += spans[i].keys;
+        list_span(m, tree, cut_span(spans[i], spans[i].before + skipped, UINT32_MAX), &page);
     }
     return page.bytes;
 }

@@ -145,6 +145,7 @@ void claim_make_shared(struct machine *m, uint32_t slot) {
 }
 
 void claim_destroy(struct machine *m, uint32_t slot) {
+    save_for_lists(m, TABLE_CLAIM, slot);
     const struct claim *claim = claim_at(m, slot);
     owner_charge(m, claim_owner(m, claim), WIRE_QUOTA_CLAIMS, -1);
     if (claim->flags != 0) claim_count_flags(m, claim, -1);

@@ -66,6 +66,7 @@ bool lock_release_fast_path(struct machine *restrict m, const struct wire_reques
         (request->lease != 0 ? request->lease != lease->id : !same_session))
         return false;
 
+    save_for_lists(m, TABLE_CLAIM, holder);
     journal_write(m, WIRE_WHAT_RELEASED, &lock->label, lease->id, claim->token, 0, 0);
     if (!same_session) lease_edit(m, claim->lease)->released++;
     owner_charge(m, m->owner, WIRE_QUOTA_CLAIMS, -1);

@@ -272,6 +272,12 @@ void listing_note_removal(struct machine *m, uint32_t slot, uint32_t count);
 
 // read_lock.c
 query_fn lock_list_places; // the holders and waiters of all names with a prefix
+// Has the claim's name this space and prefix, and may the stamp read it?
+bool claim_is_listed(const struct machine *m, uint32_t slot, uint32_t stamp, uint8_t space,
+                     struct prefix prefix);
+// Writes a wire_place with its texts. Returns the length, or 0 if it does not fit.
+uint32_t claim_write_place(const struct machine *m, uint64_t time_ns, uint32_t slot, uint8_t *out,
+                           uint32_t room);
 query_fn lock_list_claims;
 query_fn lock_read_claim;
 query_fn lock_check_token, lock_state_holder;

@@ -23,19 +23,18 @@ static struct wire_claim describe_claim(const struct machine *m, uint64_t time_n
                                .mode = candidate ? lock->policy : claim->mode};
 }
 
-static bool claim_is_listed(const struct machine *m, uint32_t slot,
-                            const struct wire_request *request) {
+bool claim_is_listed(const struct machine *m, uint32_t slot, uint32_t stamp, uint8_t space,
+                     struct prefix prefix) {
     const struct label *label = &lock_at(m, claim_at(m, slot)->lock)->label;
     uint8_t name[WIRE_NAME_MAX];
-    if (label->space != request->mode || label->length < request->name_length) return false;
+    if (label->space != space || label->length < prefix.length) return false;
     label_copy(m, label, name);
-    return memcmp(name, wire_request_name(request), request->name_length) == 0 &&
-           machine_may_read(m, request->head.flags, label->space, name, label->length);
+    return memcmp(name, prefix.bytes, prefix.length) == 0 &&
+           machine_may_read(m, stamp, space, name, label->length);
 }
 
-// Returns the length of the record, or 0 if it does not fit.
-static uint32_t write_place(const struct machine *m, uint64_t time_ns, uint32_t slot, uint8_t *out,
-                            uint32_t room) {
+uint32_t claim_write_place(const struct machine *m, uint64_t time_ns, uint32_t slot, uint8_t *out,
+                           uint32_t room) {
     const struct claim *claim = claim_at(m, slot);
     const struct label *label = &lock_at(m, claim->lock)->label;
     const struct lease *lease = claim->lease != 0 ? lease_at(m, claim->lease) : NULL;
@@ -58,10 +57,13 @@ uint32_t lock_list_places(const struct machine *m, uint64_t time_ns,
     uint8_t *out = value;
     const struct pool *pool = &m->pools[TABLE_CLAIM];
     uint32_t slot = first_slot_of_page(m, request, reply), end = slot + CLAIMS_LOOKED_AT, bytes = 0;
+    const struct prefix prefix = {wire_request_name(request), request->name_length};
     if (slot == 0) return 0;
     for (; slot <= pool->high && slot < end; slot++) {
-        if (!pool_is_live(pool, slot) || !claim_is_listed(m, slot, request)) continue;
-        uint32_t more = write_place(m, time_ns, slot, out + bytes, WIRE_ANSWER_MAX - bytes);
+        if (!pool_is_live(pool, slot) ||
+            !claim_is_listed(m, slot, request->head.flags, request->mode, prefix))
+            continue;
+        uint32_t more = claim_write_place(m, time_ns, slot, out + bytes, WIRE_ANSWER_MAX - bytes);
         if (more == 0) break;
         bytes += more;
     }

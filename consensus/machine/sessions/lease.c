@@ -29,6 +29,9 @@ void lease_index(struct machine *m, uint32_t slot) {
 // A note is only information for people, so a full table or quota does not make the request fail.
 __attribute__((noinline)) static void set_note(struct machine *m, struct lease *lease,
                                                const struct wire_request *request) {
+    for (uint32_t claim = lease->claims; claim != 0 && m->lists.copying[TABLE_CLAIM] != 0;
+         claim = claim_at(m, claim)->lease_next)
+        save_for_lists(m, TABLE_CLAIM, claim); // a list shows each claim with the note
     text_free(m, lease->note);
     bool fits =
         text_room(m, text_pieces(request->value_length)) &&
@@ -113,6 +116,7 @@ bool lease_end(struct machine *m, uint32_t slot, enum wire_status_code status, u
     }
     assert(lease_at(m, slot)->claim_count == 0 && lease_at(m, slot)->key_count == 0 &&
            "the next lease in this slot inherits nothing");
+    save_for_lists(m, TABLE_LEASE, slot);
     text_free(m, lease_at(m, slot)->note);
     owner_charge_text(m, lease_at(m, slot)->owner, -lease_at(m, slot)->note_length);
     owner_charge(m, lease_at(m, slot)->owner, WIRE_QUOTA_LEASES, -1);

@@ -21,6 +21,16 @@ uint32_t lease_read_ttl(const struct machine *m, uint64_t time_ns,
     return 0;
 }
 
+struct wire_lease lease_describe(const struct machine *m, uint32_t slot, uint64_t time_ns) {
+    const struct lease *lease = lease_at(m, slot);
+    return (struct wire_lease){.lease = lease->id,
+                               .remaining_ms = remaining_ms(m, lease, time_ns),
+                               .ttl_ms = (uint32_t)min_u64(lease_ttl_ms(lease), UINT32_MAX),
+                               .delay_ms = lease->delay_ms,
+                               .claims = lease->claim_count,
+                               .keys = lease->key_count};
+}
+
 uint32_t lease_list(const struct machine *m, uint64_t time_ns, const struct wire_request *request,
                     struct machine_reply *reply, void *value) {
     struct wire_lease *out = value;
@@ -33,14 +43,7 @@ uint32_t lease_list(const struct machine *m, uint64_t time_ns, const struct wire
             break;
         }
         if (!pool_is_live(pool, slot)) continue;
-        const struct lease *lease = lease_at(m, slot);
-        out[listed++] =
-            (struct wire_lease){.lease = lease->id,
-                                .remaining_ms = remaining_ms(m, lease, time_ns),
-                                .ttl_ms = (uint32_t)min_u64(lease_ttl_ms(lease), UINT32_MAX),
-                                .delay_ms = lease->delay_ms,
-                                .claims = lease->claim_count,
-                                .keys = lease->key_count};
+        out[listed++] = lease_describe(m, slot, time_ns);
     }
     return listed * (uint32_t)sizeof *out;
 }

@@ -80,6 +80,7 @@ uint64_t lease_spared_until_ns(struct machine *m, const struct lease *lease, uin
 // read_lease.c
 query_fn lease_read_ttl;
 query_fn lease_list;
+struct wire_lease lease_describe(const struct machine *m, uint32_t slot, uint64_t time_ns);
 query_fn lease_read_note;
 query_fn lease_read_identities;
 

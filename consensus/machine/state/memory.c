@@ -33,6 +33,63 @@ static size_t owners_bytes(uint32_t principals) {
     return carve_bytes((WIRE_OWNER_FIRST + principals) * sizeof(struct owner));
 }
 
+// ---------------------------------------------------------------- lists
+
+#define LISTS_MAX         256u
+#define LIST_SHARED_BYTES (64u << 20)
+#define LIST_PLACE_BYTES  256u // of a claim with a usual name and note
+
+static uint32_t list_count(const struct machine_limits *limits) {
+    return min_u32(max_u32(limits->sessions / 16, 4), LISTS_MAX);
+}
+
+static uint32_t largest_list_blocks(const struct machine_limits *limits) {
+    uint64_t keys = named_keys(limits) * (sizeof(struct wire_key) + LABEL_INLINE + 16) +
+                    (uint64_t)all_pieces(limits) * PIECE_BYTES;
+    uint64_t slots = max_u64((uint64_t)limits->claims * LIST_PLACE_BYTES,
+                             limits->leases * sizeof(struct wire_lease));
+    return (uint32_t)(max_u64(keys, slots) / WIRE_LIST_PART_BYTES) + 1;
+}
+
+static uint32_t shared_list_blocks(const struct machine_limits *limits) {
+    return min_u32(largest_list_blocks(limits), LIST_SHARED_BYTES / WIRE_LIST_PART_BYTES);
+}
+
+static uint32_t own_list_blocks(const struct machine_limits *limits) {
+    return min_u32(largest_list_blocks(limits), LIST_OWN_PARTS);
+}
+
+// One more list than the table has may be beginning.
+static size_t list_blocks(const struct machine_limits *limits) {
+    return (list_count(limits) + 1) * own_list_blocks(limits) + shared_list_blocks(limits) +
+           largest_list_blocks(limits);
+}
+
+// Lists use little of this, like the copies of a pool.
+static size_t lists_bytes(const struct machine_limits *limits) {
+    return carve_bytes(list_count(limits) * sizeof(struct open_list)) +
+           carve_bytes((list_blocks(limits) + 1) * sizeof(uint32_t)) +
+           carve_bytes(((size_t)limits->claims + 1) * sizeof(uint64_t)) +
+           carve_bytes(((size_t)limits->leases + 1) * sizeof(uint64_t)) +
+           carve_bytes(list_blocks(limits) * WIRE_LIST_PART_BYTES);
+}
+
+static void create_lists(struct machine *m, const struct machine_limits *limits, uint8_t **at) {
+    struct list_table *lists = &m->lists;
+    lists->machine = m;
+    lists->capacity = list_count(limits);
+    lists->block_count = (uint32_t)list_blocks(limits);
+    lists->own_blocks = own_list_blocks(limits);
+    lists->shared_blocks = shared_list_blocks(limits);
+    lists->all = carve(at, list_count(limits) * sizeof(struct open_list));
+    lists->next_block = carve(at, (list_blocks(limits) + 1) * sizeof(uint32_t));
+    lists->claim_changes = carve(at, ((size_t)limits->claims + 1) * sizeof(uint64_t));
+    lists->lease_changes = carve(at, ((size_t)limits->leases + 1) * sizeof(uint64_t));
+    lists->blocks = carve(at, list_blocks(limits) * WIRE_LIST_PART_BYTES);
+}
+
+// ---------------------------------------------------------------- the whole machine
+
 size_t machine_bytes(const struct machine_limits *l) {
     uint32_t keys = all_keys(l), pieces = all_pieces(l), principals = principals_max(l->sessions);
     uint32_t revocations = revocations_max(l->sessions);
@@ -49,13 +106,15 @@ size_t machine_bytes(const struct machine_limits *l) {
            carve_bytes(((size_t)l->sessions + 1) * sizeof(uint16_t)) +
            carve_bytes(((size_t)l->locks + 1) * sizeof(uint32_t)) + wheel_bytes(l->leases) +
            wheel_bytes(l->claims) + wheel_bytes(keys) + index_bytes(upload_records_max(l->pieces)) +
-           commit_bytes(l) + carve_bytes(((size_t)l->leases + 1) * sizeof(uint32_t));
+           commit_bytes(l) + carve_bytes(((size_t)l->leases + 1) * sizeof(uint32_t)) +
+           lists_bytes(l);
 }
 
 // A pool has room for a copy of each object, and uses little of it.
 size_t machine_full_bytes(const struct machine_limits *l) {
     size_t objects = (size_t)l->sessions + l->leases + l->locks + l->claims + all_keys(l);
-    return machine_bytes(l) - (objects + all_pieces(l)) * sizeof(struct pool_copy) -
+    return machine_bytes(l) - lists_bytes(l) -
+           (objects + all_pieces(l)) * sizeof(struct pool_copy) -
            l->sessions * sizeof(struct session) - l->leases * sizeof(struct lease) -
            l->locks * sizeof(struct lock) - l->claims * sizeof(struct claim) -
            all_keys(l) * sizeof(struct key) - all_pieces(l) * sizeof(struct piece);
@@ -103,6 +162,7 @@ struct machine *machine_create(void *memory, const struct machine_limits *limits
     m->commit = carve(&at, commit_bytes(limits));
     m->commit->results = m->commit->uploaded + room_for_steps(limits);
     m->recall_sums = carve(&at, ((size_t)limits->leases + 1) * sizeof(uint32_t));
+    create_lists(m, limits, &at);
     assert(at == (uint8_t *)memory + machine_bytes(limits));
     return m;
 }

@@ -25,7 +25,18 @@ static void drop_unfinished_entry(struct machine *m) {
     m->unfinished = (struct unfinished_entry){0};
 }
 
+static void drop_lists(struct machine *m) {
+    struct list_table *lists = &m->lists;
+    memset(lists->copying, 0, sizeof lists->copying);
+    lists->high = lists->blocks_high = lists->free_block = 0;
+    if (!lists->has_changes) return;
+    lists->has_changes = false;
+    memset(lists->claim_changes, 0, (m->pools[TABLE_CLAIM].high + 1ull) * sizeof(uint64_t));
+    memset(lists->lease_changes, 0, (m->pools[TABLE_LEASE].high + 1ull) * sizeof(uint64_t));
+}
+
 void machine_clear(struct machine *m) {
+    drop_lists(m);
     drop_unfinished_entry(m);
     memset(m->cursors->all, 0, sizeof m->cursors->all);
     // Most of the time goes into the indexes, and those of an unused pool are empty.
@@ -85,6 +96,9 @@ bool machine_is_unfinished(const struct machine *m) {
 }
 uint64_t machine_work(const struct machine *m) {
     return m->work + m->cursors->passed / 16; // a skipped claim is only read
+}
+uint64_t machine_list_work(const struct machine *m) {
+    return m->lists.work;
 }
 uint64_t machine_applied(const struct machine *m) {
     return m->head.applied - machine_is_unfinished(m);

@@ -28,6 +28,7 @@
 #include "feed.h"
 #include "machine/format/snapshot_format.h"
 #include "machine/journal.h"
+#include "machine/state/list_state.h"
 #include "operations.h"
 
 // The machine keeps the state hashes of this many entries. A TICK contains the leader's hash after
@@ -303,6 +304,7 @@ struct machine {
     machine_gateway_fn is_gateway; // NULL: no identity is one
     void *gateway_context;
     struct journal *journal; // NULL: there is none
+    struct list_table lists;
 
     struct pool pools[TABLES];
     // List of locks whose next waiters may be able to get them now, see together.c.
@@ -375,6 +377,12 @@ static inline bool table_has(const struct machine *m, enum machine_table table, 
     return slot > 0 && slot <= pool->high && pool_is_live(pool, slot);
 }
 
+// Call this before a key, a claim or a lease is freed, or changes in a way that a list shows. The
+// record and all that it refers to must still be intact. lease_edit() and claim_edit() call it.
+static inline void save_for_lists(struct machine *m, enum machine_table table, uint32_t slot) {
+    if (__builtin_expect(m->lists.copying[table] != 0, 0)) m->lists.save(m, table, slot);
+}
+
 // *_at() is for reading, and for objects that were created by this entry. Before any other change,
 // call *_edit(): only then does the next snapshot contain the change.
 static inline struct session *session_at(const struct machine *m, uint32_t slot) {
@@ -393,12 +401,14 @@ static inline struct key *key_at(const struct machine *m, uint32_t slot) {
     return pool_at(&m->pools[TABLE_KEY], slot);
 }
 static inline struct lease *lease_edit(struct machine *m, uint32_t slot) {
+    save_for_lists(m, TABLE_LEASE, slot);
     return pool_edit(&m->pools[TABLE_LEASE], slot);
 }
 static inline struct lock *lock_edit(struct machine *m, uint32_t slot) {
     return pool_edit(&m->pools[TABLE_LOCK], slot);
 }
 static inline struct claim *claim_edit(struct machine *m, uint32_t slot) {
+    save_for_lists(m, TABLE_CLAIM, slot);
     return pool_edit(&m->pools[TABLE_CLAIM], slot);
 }
 // For a change of nothing but lease_prev and lease_next.

@@ -54,6 +54,10 @@ void service_complete_read(struct service *service, const struct wire_request *r
     if (reply->status == WIRE_NOT_FOUND &&
         (request->op == WIRE_OP_READ_PART || request->op == WIRE_OP_READ_RESULTS))
         core_count(service->core, CONSENSUS_COUNT_PARTS_GONE, 1);
+    if (reply->status == WIRE_BUSY && request->op == WIRE_OP_LIST)
+        core_count(service->core, CONSENSUS_COUNT_BUSY_LISTS, 1);
+    if (reply->status == WIRE_COMPACTED && request->op == WIRE_OP_READ_LIST)
+        core_count(service->core, CONSENSUS_COUNT_LISTS_GONE, 1);
     core_count(service->core, CONSENSUS_COUNT_READS, 1);
 }
 

@@ -136,8 +136,8 @@ static void answer_with_moments(struct watches *watches, uint64_t endpoint,
                      count * (uint32_t)sizeof *moments);
 }
 
-static uint64_t proof_for(const struct watches *watches, uint64_t endpoint) {
-    return watch_proof(watches->core->options.watch_secret, endpoint, watches->core->now_ns);
+uint64_t watches_proof(const struct watches *watches, uint64_t endpoint) {
+    return watch_proof(watches->core->options.watch_secret, endpoint, watches->core->now_ns) | 1;
 }
 
 // The question as the table gets it. Revision 1 means "from the beginning", but the numbers of this cluster may
@@ -148,7 +148,7 @@ static const struct wire_request *correct_question(struct watches *watches, uint
     struct wire_request *copy = memcpy(room, request, request->head.length);
     if (copy->revision == 1) copy->revision = machine_first_number(watches->machine) + 1;
     if (copy->count > 1 && !endpoint_is_channel(endpoint) &&
-        wire_feed_question_of(copy).proof != proof_for(watches, endpoint)) {
+        wire_feed_question_of(copy).proof != watches_proof(watches, endpoint)) {
         core_count(watches->core, CONSENSUS_COUNT_FEEDS_UNPROVEN, 1);
         copy->count = 1;
     }
@@ -203,7 +203,8 @@ static void complete_frame(const struct watches *watches, bool leads, struct wat
     frame->access = changes.access;
     if (leads) frame->flags |= WIRE_FEED_LEADS;
     frame->time_ns = machine_time(watches->machine);
-    if (!endpoint_is_channel(answer->endpoint)) frame->proof = proof_for(watches, answer->endpoint);
+    if (!endpoint_is_channel(answer->endpoint))
+        frame->proof = watches_proof(watches, answer->endpoint);
 }
 
 static enum consensus_counter counter_of(enum wire_status_code status) {

@@ -21,6 +21,8 @@ void watches_note_past(struct watches *watches); // notes the revision and its t
 uint64_t watches_replay_end(const struct watches *watches);
 void watches_note_replay(struct watches *watches);
 uint32_t watches_answer(struct watches *watches, bool leads); // returns the work that was done
+// With this number a client proves that it receives at its address. It is never 0.
+uint64_t watches_proof(const struct watches *watches, uint64_t endpoint);
 uint64_t watches_wake_ns(const struct watches *watches);
 uint32_t watches_count(const struct watches *watches); // of the questions that wait
 // When the table was last full. 0: never.

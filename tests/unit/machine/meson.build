@@ -3,7 +3,7 @@ names = ['session', 'lease', 'lease_room', 'expiry', 'lock', 'share', 'election'
   'decide', 'txn', 'snapshot', 'restore', 'history', 'parts', 'growth', 'entry', 'level', 'rebuild',
   'together', 'note', 'access', 'revocation', 'validate', 'random', 'wheel', 'tree', 'journal', 'index', 'quota', 'waits',
   'backup_permission', 'commit', 'commit_access', 'upload', 'branch', 'retired', 'fence', 'mask',
-  'long_commit', 'pausable', 'foreign', 'pack', 'invariants', 'cache', 'slices', 'listing']
+  'long_commit', 'pausable', 'foreign', 'pack', 'invariants', 'cache', 'slices', 'listing', 'lists']
 sources = ['harness.c', 'streams.c', 'steps.c', 'steps_random.c', 'run_check.c', '../../fuzz/fuzz_packs.c']
 foreach name : names
   sources += 'test_' + name + '.c'

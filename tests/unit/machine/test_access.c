@@ -108,6 +108,7 @@ static void no_operation_is_free_by_mistake(void **state) {
                                                  WIRE_OP_BARRIER,      WIRE_OP_SCAN,
                                                  WIRE_OP_RIGHTS,       WIRE_OP_READ_RESULTS,
                                                  WIRE_OP_SUBSCRIBE,    WIRE_OP_ACKNOWLEDGE,
+                                                 WIRE_OP_LIST,         WIRE_OP_READ_LIST,
                                                  WIRE_OP_FORGET_PREFIX};
     for (uint16_t op = 1; op < 128; op++) {
         bool listed = false;

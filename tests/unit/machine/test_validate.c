@@ -77,6 +77,8 @@ static const struct ask good[] = {
     {.op = WIRE_OP_SCAN, .sequence = 12, .name = "name"},
     {.op = WIRE_OP_READ_PART, .sequence = 12, .name = "name", .token = 7},
     {.op = WIRE_OP_READ_RESULTS, .sequence = 12, .token = 7},
+    {.op = WIRE_OP_LIST, .mode = 2, .sequence = 12, .name = "name", .token = 7},
+    {.op = WIRE_OP_READ_LIST, .sequence = 12, .token = 7},
     {.op = WIRE_OP_RIGHTS, .sequence = 12, .amount = 2},
     {.op = WIRE_OP_EXPIRE_KEYS, .value = "\2\1a", .value_length = 3},
     {.op = WIRE_OP_LIMIT_STATE, .amount = 7},
@@ -146,7 +148,11 @@ static uint32_t may_use(uint16_t op) {
         return MODE | COUNT | NAME | VALUE | AMOUNT;
     case WIRE_OP_READ_PART:
     case WIRE_OP_READ_RESULTS:
-        return COUNT;
+        return MODE | COUNT | AMOUNT;
+    case WIRE_OP_LIST:
+        return MODE | COUNT | NAME | VALUE | AMOUNT;
+    case WIRE_OP_READ_LIST:
+        return MODE | COUNT | LEASE | AMOUNT;
     case WIRE_OP_TICK:
         return COUNT | VALUE | TOKEN | AMOUNT;
     default:

@@ -1,9 +1,17 @@
 // Linearizable reads, in the order in which they arrived.
 #include "raft_service_internal.h"
 
+#include "lists.h"
+
 // Unless it continues a listing, a QUEUE or HOLDERS passes over the claims of earlier pages. A round
 // risks this many (about 150 us), and those of one more read. The other reads wait for the next one.
 #define CLAIMS_PASSED_MAX 32768u
+// In the same unit: a further frame of an answer, a unit of a list's work, and a whole answer.
+#define FRAME_COST      256u
+#define LIST_WORK_COST  16u
+#define ANSWER_COST_MAX (4 * CLAIMS_PASSED_MAX)
+// Further frames leave these packets for replies, grants and notices.
+#define PACKETS_RESERVED (OUTBOX_PACKETS / 2)
 
 void raft_service_queue_read(struct raft_service *service, uint64_t endpoint,
                              const struct wire_request *request) {
@@ -77,8 +85,51 @@ static bool expiry_is_uncommitted(const struct machine *machine, const struct wi
     return committed.status != reply->status;
 }
 
-static void answer_read(struct raft_service *service, const struct waiting_read *read,
-                        uint64_t time_ns) {
+// ---------------------------------------------------------------- answers of many frames (lists.h)
+
+static uint64_t cost_so_far(const struct raft_service *service) {
+    return machine_list_work(service->machine) * LIST_WORK_COST +
+           service->core->counters[CONSENSUS_COUNT_FURTHER_FRAMES] * FRAME_COST;
+}
+
+static uint32_t further_frames(struct raft_service *service, const struct waiting_read *read,
+                               uint64_t proof) {
+    const struct wire_request *request = &read->asked.request;
+    if (!wire_op_reads_parts(request->op) || request->mode == 0) return 0;
+    if (endpoint_is_channel(read->endpoint) || request->proof == proof) return request->mode;
+    core_count(service->core, CONSENSUS_COUNT_READS_UNPROVEN, 1);
+    return 0;
+}
+
+// Sends all replies but the last, which it leaves in `reply` and `value`. Returns its length.
+static uint32_t send_parts(struct raft_service *service, struct waiting_read *read,
+                           uint64_t time_ns, struct machine_reply *reply, void *value,
+                           uint32_t bytes) {
+    struct wire_request *request = &read->asked.request;
+    uint64_t proof = watches_proof(service->watches, read->endpoint);
+    uint64_t cost_end = cost_so_far(service) + ANSWER_COST_MAX;
+    for (uint32_t left = further_frames(service, read, proof); reply->status == WIRE_OK; left--) {
+        reply->proof = proof;
+        if (request->op != WIRE_OP_LIST) reply->part = request->first_part + request->count;
+        if (left == 0 || bytes < WIRE_VALUE_MAX) break;
+        if (comms_free_packets(service->comms) <= PACKETS_RESERVED ||
+            cost_so_far(service) >= cost_end) {
+            core_count(service->core, CONSENSUS_COUNT_ANSWERS_CUT, 1);
+            break;
+        }
+        reply->detail |= WIRE_PART_MORE;
+        comms_send_reply(service->comms, read->endpoint, reply, machine_number(service->machine),
+                         value, bytes);
+        core_count(service->core, CONSENSUS_COUNT_FURTHER_FRAMES, 1);
+        request->count++;
+        bytes = machine_query(service->machine, time_ns, request, reply, value);
+    }
+    return bytes;
+}
+
+// ---------------------------------------------------------------- answering
+
+static void answer_read(struct raft_service *service, struct waiting_read *read, uint64_t time_ns) {
     const struct wire_request *request = &read->asked.request;
     // Page numbers refer to this node's table. The client asks the next leader for
     // the next page, so this node must not answer any more.
@@ -107,6 +158,9 @@ static void answer_read(struct raft_service *service, const struct waiting_read 
     if (reply.status == WIRE_DENIED)
         audit_denial(service->audit, read->endpoint, request, reply.detail, NULL);
     service_remember_waiter(service->shared, &reply, read->endpoint);
+    if ((request->op == WIRE_OP_LIST || wire_op_reads_parts(request->op)) &&
+        machine_has(service->machine, FEATURE_LISTS))
+        bytes = send_parts(service, read, time_ns, &reply, value, bytes);
     comms_send_reply(service->comms, read->endpoint, &reply, machine_number(service->machine),
                      value, bytes);
 }
@@ -131,9 +185,10 @@ uint32_t raft_service_answer_reads(struct raft_service *service) {
     uint32_t answered = 0;
     for (; first_is_due(reads, applied) && passed < CLAIMS_PASSED_MAX; reads->first++, answered++) {
         if (answered % MACHINE_WARM_MAX == 0) prefetch_reads(service);
-        const struct waiting_read *read = &reads->waiting[reads->first % READS_MAX];
-        passed += claims_passed(&read->asked.request);
+        struct waiting_read *read = &reads->waiting[reads->first % READS_MAX];
+        uint64_t cost = cost_so_far(service);
         answer_read(service, read, time_ns);
+        passed += claims_passed(&read->asked.request) + cost_so_far(service) - cost;
     }
     return answered;
 }
