@@ -70,6 +70,7 @@ static void offer_keys(struct completion *completion) {
     struct cli cli = {.endpoints = completion->cli->endpoints, .timeout_ms = NAMES_TIMEOUT_MS};
     const struct conclave_list_options names = {.name = completion->typed,
                                                 .name_length = strlen(completion->typed),
+                                                .max = CONCLAVE_LIST_MAX,
                                                 .flags = CONCLAVE_READ_NO_VALUES};
     if (cli_open_prefix(&cli, completion->typed) != EXIT_DONE) return;
     do {

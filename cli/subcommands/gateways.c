@@ -21,6 +21,7 @@ static enum conclave_status read_once(conclave_t *handle, struct health_gateways
                                             .name_length = sizeof first,
                                             .end = end,
                                             .end_length = sizeof end,
+                                            .max = KEYS_MAX,
                                             .flags = CONCLAVE_READ_INTERNAL};
     uint64_t index = 0, keys = 0;
     for (bool more = true; more && !gateways->is_cut;) {

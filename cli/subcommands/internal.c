@@ -318,6 +318,7 @@ bool internal_tell_leftovers(struct cli *cli, const char *prefix, size_t length)
                                                   .end = end,
                                                   .end_length =
                                                       conclave_prefix_end(prefix, length, end),
+                                                  .max = CONCLAVE_LIST_MAX,
                                                   .flags = CONCLAVE_READ_INTERNAL};
     const struct conclave_result *page;
     bool found[INTERNAL_KINDS] = {0};

@@ -122,8 +122,7 @@ static const char help[] =
     "--delay still keeps others out.\n"
     "\n"
     "Each client reports its host, process, user, program and note itself. The identity is "
-    "verified. You see your own, or all with the permission monitor. A long list is read in "
-    "several parts, and clients may come and go between them.";
+    "verified. You see your own, or all with the permission monitor.";
 
 const struct subcommand subcommand_locks = {
     .name = "locks",

@@ -5,6 +5,7 @@
 // it accepts a reply that has arrived meanwhile. So engine_receive() begins with engine_tick(), and
 // engine_tick() with the leases.
 #include "parts.h"
+#include "transfers/task.h"
 
 // ---------------------------------------------------------------- the hooks of requests/
 
@@ -28,9 +29,15 @@ static bool engine_on_event(struct engine_requests *requests, const struct wire_
     return locks_event(&engine_of(requests)->locks, event);
 }
 
+// Also for the parts that a fetch reads. `feed` is NULL if their request has ended.
 static void on_feed_frame(struct engine_requests *requests, struct engine_request *feed,
                           const struct wire_reply *reply) {
-    feed_take_frame(&engine_of(requests)->watches, feed, reply);
+    if (reply->op == WIRE_OP_FEED)
+        feed_take_frame(&engine_of(requests)->watches, feed, reply);
+    else if (feed)
+        fetch_take_frame(feed, reply);
+    else
+        fetch_take_late_frame(&engine_of(requests)->transfers, reply);
 }
 
 // True: the acquire has been queued behind an *orphan*, which is an unanswered acquire of the same

@@ -24,7 +24,9 @@
 #ifndef CONCLAVE_CLIENT_ENGINE_H
 #define CONCLAVE_CLIENT_ENGINE_H
 
+#include "common/entry.h"
 #include "common/types.h"
+#include "lists.h"
 
 struct engine; // opaque
 
@@ -68,9 +70,16 @@ size_t engine_task_bytes(void);
 enum wire_status_code engine_get(struct engine *engine, uint64_t now_ns,
                                  const struct engine_get_options *options,
                                  const struct engine_task *task);
-enum wire_status_code engine_list(struct engine *engine, uint64_t now_ns,
+// WIRE_LISTING_KEYS also stands for ranges. Claims and leases have no option but the prefix. Their
+// records are in result.value as the cluster has sent them, and result.next is the next page.
+enum wire_status_code engine_list(struct engine *engine, uint64_t now_ns, enum wire_listing listing,
                                   const struct conclave_list_options *options,
                                   const struct engine_task *task);
+// Lists the first keys of a range, until they have some hundred KiB. No change of theirs can make
+// that begin again. result.value has a struct entry_form for each key.
+enum wire_status_code engine_list_for_mirror(struct engine *engine, uint64_t now_ns,
+                                             const struct conclave_list_options *options,
+                                             const struct engine_task *task);
 // Of a struct conclave_grant in a step, the engine uses only the id.
 enum wire_status_code engine_transact(struct engine *engine, uint64_t now_ns,
                                       const struct engine_transaction *transaction,

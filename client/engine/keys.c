@@ -20,11 +20,25 @@ enum wire_status_code engine_get(struct engine *engine, uint64_t now_ns,
     return task_started(task->memory, get_start(task->memory, options));
 }
 
-enum wire_status_code engine_list(struct engine *engine, uint64_t now_ns,
+static enum wire_status_code start_list(struct engine *engine, uint64_t now_ns,
+                                        struct task_listing listing,
+                                        const struct engine_task *task) {
+    if (!begin(engine, now_ns, task)) return ENGINE_CLOSED;
+    listing.pages_until_ns = &engine->pages_until_ns;
+    return task_started(task->memory, listing_start(task->memory, listing));
+}
+
+enum wire_status_code engine_list(struct engine *engine, uint64_t now_ns, enum wire_listing listing,
                                   const struct conclave_list_options *options,
                                   const struct engine_task *task) {
-    if (!begin(engine, now_ns, task)) return ENGINE_CLOSED;
-    return task_started(task->memory, listing_start(task->memory, options));
+    return start_list(engine, now_ns, (struct task_listing){*options, listing}, task);
+}
+
+enum wire_status_code engine_list_for_mirror(struct engine *engine, uint64_t now_ns,
+                                             const struct conclave_list_options *options,
+                                             const struct engine_task *task) {
+    const struct task_listing listing = {*options, WIRE_LISTING_KEYS, .for_mirror = true};
+    return start_list(engine, now_ns, listing, task);
 }
 
 void engine_give_up_task(struct key_task *task) {

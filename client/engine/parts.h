@@ -12,6 +12,7 @@ struct engine {
     struct engine_locks locks;
     struct engine_watches watches;
     struct engine_transfers transfers;
+    uint64_t pages_until_ns; // see struct task_listing
 };
 
 #endif

@@ -201,11 +201,19 @@ enum conclave_status conclave_lease_keepalive_many(conclave_t *handle, const uin
     return status;
 }
 
+// The leases come in pages if the caller has no room for all of them.
 enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,
                                          struct conclave_lease *leases, uint32_t max,
                                          uint32_t *listed, uint64_t *count) {
     struct blocking_waiter waiter = {.list = leases, .max = max};
-    enum conclave_status status = WAIT_FOR(&waiter, conclave_lease_list_start, handle, *next);
+    bool may_fit = *next == 0 && max > CONCLAVE_LIST_MAX;
+    enum conclave_status status =
+        may_fit ? WAIT_FOR(&waiter, conclave_lease_list_start, handle, 0) : CONCLAVE_OK;
+    if (status == CONCLAVE_OK && (!may_fit || waiter.result.count > max)) {
+        const struct engine_call page = {.op = WIRE_OP_LEASE_LIST, .page = *next};
+        waiter = (struct blocking_waiter){.list = leases, .max = max};
+        status = WAIT_FOR(&waiter, handle_start, handle, &page);
+    }
     if (status == CONCLAVE_OK) *next = waiter.result.next;
     return return_list(&waiter, status, listed, count);
 }

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <pwd.h>
 
-#include "handle.h"
+#include "list_calls.h"
 
 #define HOST_BYTES    64 // the limit of Linux. musl has a larger HOST_NAME_MAX
 #define PROGRAM_BYTES 32
@@ -53,6 +53,10 @@ enum conclave_status conclave_places_start(conclave_t *handle, bool elections, c
                                            uint64_t next, conclave_done_fn done, void *context) {
     size_t length = strlen(prefix);
     if (length > CONCLAVE_NAME_MAX) return CONCLAVE_BAD_REQUEST;
+    const struct conclave_list_options all = {.name = prefix, .name_length = length};
+    if (next == 0)
+        return handle_start_list(handle, elections ? WIRE_LISTING_ELECTIONS : WIRE_LISTING_LOCKS,
+                                 &all, done, context);
     struct engine_call call = {.op = WIRE_OP_PLACES,
                                .mode = elections ? WIRE_SPACE_ELECTION : WIRE_SPACE_LOCK,
                                .name = prefix,

@@ -1,6 +1,7 @@
 // Get, put, delete, list and transactions for keys of any size. A put or delete that one request
 // can say is only that request. Everything else is a task of the engine.
 #include "blocking.h"
+#include "list_calls.h"
 
 #define ENDS_WITH(type, field)                                                                     \
     static_assert(sizeof(struct type) ==                                                           \
@@ -43,16 +44,44 @@ enum conclave_status conclave_key_get_start(conclave_t *handle, const void *name
                           engine_get(handle->engine, handle_start_ns(handle), &options, &task));
 }
 
+static void tell_locks(void *context, struct conclave_result *result, uint16_t detail) {
+    void *memory = results_convert_places(result, false);
+    key_calls_tell(context, result, detail);
+    free(memory);
+}
+
+static void tell_elections(void *context, struct conclave_result *result, uint16_t detail) {
+    void *memory = results_convert_places(result, true);
+    key_calls_tell(context, result, detail);
+    free(memory);
+}
+
+static void tell_leases(void *context, struct conclave_result *result, uint16_t detail) {
+    void *memory = results_convert_leases(result);
+    key_calls_tell(context, result, detail);
+    free(memory);
+}
+
+enum conclave_status handle_start_list(conclave_t *handle, enum wire_listing listing,
+                                       const struct conclave_list_options *options,
+                                       conclave_done_fn done, void *context) {
+    struct handle_target target;
+    struct engine_task task;
+    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
+    if (!take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
+    if (listing == WIRE_LISTING_LOCKS) task.done = tell_locks;
+    if (listing == WIRE_LISTING_ELECTIONS) task.done = tell_elections;
+    if (listing == WIRE_LISTING_LEASES) task.done = tell_leases;
+    return handle_started(
+        handle, &target,
+        engine_list(handle->engine, handle_start_ns(handle), listing, options, &task));
+}
+
 enum conclave_status conclave_keys_list_start(conclave_t *handle,
                                               const struct conclave_list_options *options,
                                               conclave_done_fn done, void *context) {
-    struct handle_target target;
-    struct engine_task task;
     if (!options || !SIZED_FITS(options)) return CONCLAVE_BAD_REQUEST;
-    HANDLE_USE(handle, CONCLAVE_OTHER_THREAD);
-    if (!take_task(handle, done, context, &target, &task)) return CONCLAVE_LIMIT;
-    return handle_started(handle, &target,
-                          engine_list(handle->engine, handle_start_ns(handle), options, &task));
+    return handle_start_list(handle, WIRE_LISTING_KEYS, options, done, context);
 }
 
 // The ids of another handle's grants mean something else here.

@@ -1,5 +1,6 @@
 // Numbers, decisions, the time of the cluster, and the ends of ranges.
 #include "blocking.h"
+#include "list_calls.h"
 
 enum conclave_status handle_start_named(conclave_t *handle, struct engine_call *call,
                                         const char *name, const void *value, uint32_t value_length,
@@ -29,21 +30,14 @@ enum conclave_status conclave_raise_start(conclave_t *handle, const char *name, 
 enum conclave_status conclave_decisions_start(conclave_t *handle, const char *prefix,
                                               const char *after, uint32_t max, bool names_only,
                                               conclave_done_fn done, void *context) {
-    size_t prefix_length = strnlen(prefix, CONCLAVE_NAME_MAX + 1);
-    size_t after_length = strnlen(after, CONCLAVE_NAME_MAX + 1);
-    if (prefix_length > CONCLAVE_NAME_MAX || after_length > CONCLAVE_NAME_MAX) {
-        return CONCLAVE_BAD_REQUEST;
-    }
-    struct engine_call call = {
-        .op = WIRE_OP_RANGE,
-        .mode = WIRE_RANGE_DECISIONS | (names_only ? WIRE_RANGE_NAMES : 0),
-        .count = (uint16_t)(max < CONCLAVE_LIST_MAX ? max : 0), // more do not fit anyway
+    const struct conclave_list_options options = {
         .name = prefix,
-        .name_length = (uint8_t)prefix_length,
-        .value = after,
-        .value_length = (uint16_t)after_length,
-    };
-    return handle_start(handle, &call, done, context);
+        .name_length = strnlen(prefix, CONCLAVE_NAME_MAX + 1),
+        .after = after,
+        .after_length = strnlen(after, CONCLAVE_NAME_MAX + 1),
+        .max = max,
+        .flags = names_only ? CONCLAVE_READ_NO_VALUES : 0};
+    return handle_start_list(handle, WIRE_LISTING_DECISIONS, &options, done, context);
 }
 
 enum conclave_status conclave_forget_start(conclave_t *handle, const char *name, uint64_t revision,

@@ -1,5 +1,6 @@
 // Leases: single requests, and leases that the library renews.
 #include "blocking.h"
+#include "list_calls.h"
 
 enum conclave_status conclave_lease_grant_with_start(conclave_t *handle,
                                                      const struct conclave_lease_options *options,
@@ -24,6 +25,8 @@ enum conclave_status conclave_lease_keepalive_many_start(conclave_t *handle, con
 
 enum conclave_status conclave_lease_list_start(conclave_t *handle, uint64_t next,
                                                conclave_done_fn done, void *context) {
+    static const struct conclave_list_options all;
+    if (next == 0) return handle_start_list(handle, WIRE_LISTING_LEASES, &all, done, context);
     struct engine_call call = {.op = WIRE_OP_LEASE_LIST, .page = next};
     return handle_start(handle, &call, done, context);
 }

@@ -5,7 +5,7 @@
 
 #include "common/entry.h"
 #include "feed.h"
-#include "handle.h"
+#include "list_calls.h"
 #include "node_report.h"
 #include "operations.h"
 #include "wire.h"
@@ -35,14 +35,20 @@ struct result_room {
     char text[ROOM_TEXT_BYTES];
 };
 
-// Copies a text to the room, and adds a zero.
-static char *copy_into_room(struct result_room *room, const void *bytes, uint32_t length) {
-    char *text = room->text + room->used;
-    assert(room->used + length + 1 <= sizeof room->text);
-    room->used += length + 1;
+// Copies a text to *next, adds a zero, and moves *next behind it.
+static char *copy_text_to(char **next, const void *bytes, uint32_t length) {
+    char *text = *next;
+    *next += length + 1;
     if (length) memcpy(text, bytes, length);
     text[length] = 0;
     return text;
+}
+
+static char *copy_into_room(struct result_room *room, const void *bytes, uint32_t length) {
+    char *next = room->text + room->used;
+    assert(room->used + length + 1 <= sizeof room->text);
+    room->used += length + 1;
+    return copy_text_to(&next, bytes, length);
 }
 
 const char *handle_table_name(enum wire_status_code status, uint16_t detail) {
@@ -132,24 +138,23 @@ static uint32_t records(const struct engine_result *from, size_t bytes) {
     return from->value_length / (uint32_t)bytes;
 }
 
-static const char *mode_name(const struct engine_result *from, uint8_t mode) {
+static const char *mode_name(bool of_election, uint8_t mode) {
     static const char *const modes[] = {"exclusive", "shared", "permit"};
     static const char *const policies[] = {"fifo", "priority", "preempt"};
     static_assert(sizeof modes / sizeof *modes == WIRE_MODES, "modes");
     static_assert(sizeof policies / sizeof *policies == WIRE_POLICIES, "policies");
     if (mode >= WIRE_MODES) return "unknown";
-    return from->mode == WIRE_SPACE_ELECTION ? policies[mode] : modes[mode];
+    return of_election ? policies[mode] : modes[mode];
 }
 
-static struct conclave_claim convert_claim(const struct engine_result *from,
-                                           const struct wire_claim *claim) {
+static struct conclave_claim convert_claim(bool of_election, const struct wire_claim *claim) {
     return (struct conclave_claim){
         .claim = claim->claim,
         .lease = claim->lease,
         .token = claim->token,
         .session = claim->session,
         .since_ms = claim->since_ms,
-        .mode = mode_name(from, claim->mode),
+        .mode = mode_name(of_election, claim->mode),
         .permits = claim->limit,
         .priority = claim->priority,
     };
@@ -162,28 +167,34 @@ static void take_claims(struct conclave_result *to, const struct engine_result *
     for (uint32_t i = 0; i < to->listed; i++) {
         struct wire_claim claim;
         memcpy(&claim, (const uint8_t *)from->value + i * sizeof claim, sizeof claim);
-        room->claims[i] = convert_claim(from, &claim);
+        room->claims[i] = convert_claim(from->mode == WIRE_SPACE_ELECTION, &claim);
     }
 }
 
-// If the last record is incomplete, the list ends before it.
-static void take_places(struct conclave_result *to, const struct engine_result *from,
-                        struct result_room *room) {
+// If the last record is incomplete, the list ends before it. The texts take less than `length`.
+static void convert_places(struct conclave_result *to, const uint8_t *bytes, size_t length,
+                           bool of_elections, struct conclave_place *places, char *texts) {
     struct wire_place place;
-    to->places = room->places;
-    for (uint32_t at = 0; at + sizeof place <= from->value_length;) {
-        memcpy(&place, (const uint8_t *)from->value + at, sizeof place);
-        const uint8_t *name = (const uint8_t *)from->value + at + sizeof place;
-        uint32_t length = (uint32_t)sizeof place + place.name_length + place.note_length;
-        if (at + length > from->value_length) break;
-        const char *note = copy_into_room(room, name + place.name_length, place.note_length);
-        room->places[to->listed++] = (struct conclave_place){
-            .name = copy_into_room(room, name, place.name_length),
-            .claim = convert_claim(from, &place.claim),
+    to->places = places;
+    for (size_t at = 0; at + sizeof place <= length;) {
+        memcpy(&place, bytes + at, sizeof place);
+        const uint8_t *name = bytes + at + sizeof place;
+        uint32_t own = (uint32_t)sizeof place + place.name_length + place.note_length;
+        if (at + own > length) break;
+        const char *note = copy_text_to(&texts, name + place.name_length, place.note_length);
+        places[to->listed++] = (struct conclave_place){
+            .name = copy_text_to(&texts, name, place.name_length),
+            .claim = convert_claim(of_elections, &place.claim),
             .holder = holder_read(note, place.note_length),
         };
-        at += PADDED(length);
+        at += PADDED(own);
     }
+}
+
+static void take_places(struct conclave_result *to, const struct engine_result *from,
+                        struct result_room *room) {
+    convert_places(to, from->value, from->value_length, from->mode == WIRE_SPACE_ELECTION,
+                   room->places, room->text);
 }
 
 static void take_holder(struct conclave_result *to, const struct engine_result *from,
@@ -193,14 +204,14 @@ static void take_holder(struct conclave_result *to, const struct engine_result *
     to->holder = &room->holder;
 }
 
-static void take_leases(struct conclave_result *to, const struct engine_result *from,
-                        struct result_room *room) {
-    to->listed = records(from, sizeof(struct wire_lease));
-    to->leases = room->leases;
+static void convert_leases(struct conclave_result *to, const uint8_t *bytes, size_t length,
+                           struct conclave_lease *leases) {
+    to->listed = (uint32_t)(length / sizeof(struct wire_lease));
+    to->leases = leases;
     for (uint32_t i = 0; i < to->listed; i++) {
         struct wire_lease lease;
-        memcpy(&lease, (const uint8_t *)from->value + i * sizeof lease, sizeof lease);
-        room->leases[i] = (struct conclave_lease){
+        memcpy(&lease, bytes + i * sizeof lease, sizeof lease);
+        leases[i] = (struct conclave_lease){
             .lease = lease.lease,
             .remaining_ms = lease.remaining_ms,
             .ttl_ms = lease.ttl_ms,
@@ -209,6 +220,39 @@ static void take_leases(struct conclave_result *to, const struct engine_result *
             .keys = lease.keys,
         };
     }
+}
+
+static void take_leases(struct conclave_result *to, const struct engine_result *from,
+                        struct result_room *room) {
+    convert_leases(to, from->value, from->value_length, room->leases);
+}
+
+// NULL: the result is an error, or is one now.
+static void *replace_records(struct conclave_result *result, size_t bytes) {
+    void *memory = result->status == CONCLAVE_OK ? malloc(bytes + 1) : NULL;
+    result->value = NULL;
+    result->value_length = 0;
+    if (memory || result->status != CONCLAVE_OK) return memory;
+    *result = (struct conclave_result){.status = CONCLAVE_SYSTEM,
+                                       .reason = "There is not enough memory for the list."};
+    return NULL;
+}
+
+void *results_convert_places(struct conclave_result *result, bool of_elections) {
+    const uint8_t *bytes = result->value;
+    size_t length = result->value_length, most = length / sizeof(struct wire_place);
+    struct conclave_place *places = replace_records(result, most * sizeof *places + length);
+    if (places) convert_places(result, bytes, length, of_elections, places, (char *)&places[most]);
+    return places;
+}
+
+void *results_convert_leases(struct conclave_result *result) {
+    const uint8_t *bytes = result->value;
+    size_t length = result->value_length;
+    struct conclave_lease *leases =
+        replace_records(result, length / sizeof(struct wire_lease) * sizeof *leases);
+    if (leases) convert_leases(result, bytes, length, leases);
+    return leases;
 }
 
 static void take_counters(struct conclave_result *to, const struct engine_result *from,

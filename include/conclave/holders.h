@@ -27,9 +27,10 @@ struct conclave_place { // a holder or waiter, with the name of its lock or elec
 };
 
 // Lists the holders and waiters of all names that begin with `prefix` ("": all names), in no order.
-// These are locks, or elections. Start with next = 0, and continue with result.next until
-// it is 0. A page can be empty. Results: result.places, .listed. CONCLAVE_OK, _COMPACTED (the leader
-// has changed: start again), _TIMEOUT.
+// These are locks, or elections. Start with next = 0. Results: result.places and .listed, all as
+// they were at the revision result.index. Below feature level 15 you get a page, which can be
+// empty. So continue with result.next until it is 0. CONCLAVE_OK, _COMPACTED (the leader has
+// changed between two pages: start again), _BUSY, _SYSTEM, _TIMEOUT.
 enum conclave_status conclave_places_start(conclave_t *handle, bool elections, const char *prefix,
                                            uint64_t next, conclave_done_fn done, void *context);
 // Reads who has opened a lease: result.holder. result.count is the number of its locks, waits and keys. CONCLAVE_OK, _NO_LEASE, _LEASE_EXPIRED, _TIMEOUT.

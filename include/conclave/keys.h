@@ -149,15 +149,18 @@ struct conclave_list_options { // zeros: all keys of the handle's group
     size_t end_length;
     const void *after; // leave out the keys up to and including this name
     size_t after_length;
-    uint32_t max;   // most keys; 0: as many as fit into one packet
+    uint32_t max;   // most keys; 0: all
     uint32_t flags; // CONCLAVE_READ_NO_VALUES, _NO_LARGE or _INTERNAL
 };
 
-// Lists a page of keys, sorted by name: result.entries and .listed. While result.more is true, ask
-// for the page after the last name. That page may be empty. result.count is the number of all keys
-// with the prefix, or that of the range from this page on. Keys that you may not read are left out.
-// Each page is read at its own revision, result.index. A watch from that of the first page + 1
-// reports every change that the list lacks. CONCLAVE_OK, _BUSY (as for get).
+// Lists keys, sorted by name: result.entries and .listed, which can exceed CONCLAVE_LIST_MAX. They
+// are the state of one revision, result.index. result.count is the number of all keys with the
+// prefix, or that of the range after `after`. Keys that you may not read are left out. The timeout
+// counts from the latest packet. CONCLAVE_OK, _BUSY (it had to begin again until the timeout).
+//
+// With `max`, or below feature level 15, the result can be a page. While result.more is true, ask
+// for the page after the last name. That page may be empty, and has its own revision. A watch from
+// the first revision + 1 reports every change that the list lacks.
 enum conclave_status conclave_keys_list_start(conclave_t *handle,
                                               const struct conclave_list_options *options,
                                               conclave_done_fn done, void *context)
@@ -376,8 +379,8 @@ enum conclave_status conclave_decide_start(conclave_t *handle, const char *name,
 // _TIMEOUT.
 enum conclave_status conclave_decided_start(conclave_t *handle, const char *name,
                                             conclave_done_fn done, void *context);
-// Lists a page of decisions: result.entries, .listed, .count and .index, as for keys with a prefix.
-// Continue after the last name until a page is empty. "" is allowed for `prefix` and `after`.
+// Lists decisions: result.entries, .listed, .more, .count and .index, as for keys with a prefix.
+// "" is allowed for `prefix` and `after`.
 enum conclave_status conclave_decisions_start(conclave_t *handle, const char *prefix,
                                               const char *after, uint32_t max, bool names_only,
                                               conclave_done_fn done, void *context);

@@ -56,8 +56,10 @@ enum conclave_status conclave_lease_ttl_start(conclave_t *handle, uint64_t lease
 enum conclave_status conclave_lease_ttl(conclave_t *handle, uint64_t lease, uint64_t *remaining_ms,
                                         uint64_t *ttl_ms);
 
-// Lists the cluster's leases page by page. Start with next = 0, continue with result.next until it
-// is 0. CONCLAVE_OK, _COMPACTED (the leader has changed: start again), _TIMEOUT.
+// Lists the cluster's leases. Start with next = 0, and continue with result.next until it is 0. The
+// first result has all leases of one revision. You get pages only below feature level 15, and from
+// the blocking call if `max` is below *count or at most CONCLAVE_LIST_MAX. CONCLAVE_OK, _COMPACTED
+// (the leader has changed between two pages: start again), _BUSY, _SYSTEM, _TIMEOUT.
 enum conclave_status conclave_lease_list_start(conclave_t *handle, uint64_t next,
                                                conclave_done_fn done, void *context);
 enum conclave_status conclave_lease_list(conclave_t *handle, uint64_t *next,

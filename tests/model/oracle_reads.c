@@ -1,6 +1,7 @@
 // Checks the answer to a read against the model's state after the newest entry. See oracle.h.
 #include <string.h>
 
+#include "lists.h"
 #include "oracle.h"
 
 #define U(number) ((unsigned long)(number))
@@ -283,6 +284,60 @@ static bool check_barrier(const struct oracle *oracle, const struct history_oper
            wrong(oracle, o, "changed, touched", oracle->model->changed, oracle->model->touched);
 }
 
+// ---------------------------------------------------------------- lists, as in sim_told.c
+
+static bool check_listed_keys(const struct oracle *oracle, const struct history_operation *o) {
+    const struct model *m = oracle->model;
+    const struct model_keys *keys =
+        o->asked.mode == WIRE_LISTING_DECISIONS ? &m->decisions : &m->keys;
+    const struct history_part *parts = oracle->history->parts;
+    struct model_text from = model_name(m, o->asked.name), to = model_text(m, o->asked.value);
+    struct model_text after = model_text(m, parts[o->asked.list.first].text);
+    bool is_range = wire_listing_is_range(o->asked.mode);
+    uint32_t all = 0, later = 0, listed = 0;
+    for (const struct model_key *key = keys->key; key < keys->key + keys->count; key++) {
+        bool is_inside = is_range ? model_compare(key->name, from) >= 0 &&
+                                        (to.length == 0 || model_compare(key->name, to) < 0)
+                                  : model_begins(key->name, from);
+        all += is_inside && key->forgotten_ns == 0;
+        if (!is_inside || key->forgotten_ns != 0 || model_compare(key->name, after) <= 0) continue;
+        if (++later > o->asked.most && o->asked.most != 0) continue;
+        const struct history_part *part = &parts[o->list.first + listed];
+        if (++listed > o->list.count || !is_text(oracle, part->text, key->name) ||
+            part->a != key->created || part->b != key->modified || part->c != key->version ||
+            part->d != key->lease)
+            return wrong(oracle, o, "another key at this place, with revision", listed,
+                         key->modified);
+    }
+    return (listed == o->list.count && o->total == (is_range ? later : all) &&
+            o->next_page == (listed < later)) ||
+           wrong(oracle, o, "so many keys, so many of them listed", all, listed);
+}
+
+static bool check_listed_claims(const struct oracle *oracle, const struct history_operation *o) {
+    const struct model *m = oracle->model;
+    const struct history_part *parts = &oracle->history->parts[o->list.first];
+    uint32_t count = 0;
+    for (const struct model_claim *c = m->claims; c < m->claims + m->claim_count; c++) {
+        if (oracle->history->names[c->name].space != o->asked.mode) continue;
+        uint32_t at = 0;
+        while (at < o->list.count && !(is_claim(oracle, &parts[at], c) &&
+                                       is_text(oracle, parts[at].text, model_name(m, c->name))))
+            at++;
+        if (at == o->list.count)
+            return wrong(oracle, o, "a further claim, token", c->claim, c->token);
+        count++;
+    }
+    return count == o->list.count || wrong(oracle, o, "so many claims", count, 0);
+}
+
+static bool check_list(const struct oracle *oracle, const struct history_operation *o) {
+    if (wire_listing_has_keys(o->asked.mode)) return check_listed_keys(oracle, o);
+    if (o->asked.mode != WIRE_LISTING_LEASES) return check_listed_claims(oracle, o);
+    return check_leases(oracle, o) &&
+           (o->list.count == o->total || wrong(oracle, o, "so many leases", o->total, 0));
+}
+
 // ---------------------------------------------------------------- all reads
 
 static const struct {
@@ -295,7 +350,7 @@ static const struct {
     {WIRE_OP_LEADER, check_leader},        {WIRE_OP_GET, check_get},
     {WIRE_OP_RANGE, check_range},          {WIRE_OP_SCAN, check_scan},
     {WIRE_OP_READ_PART, check_part},       {WIRE_OP_BARRIER, check_barrier},
-    {WIRE_OP_READ_RESULTS, check_results},
+    {WIRE_OP_READ_RESULTS, check_results}, {WIRE_OP_LIST, check_list},
 };
 
 bool oracle_read(const struct oracle *oracle, const struct history_operation *o) {

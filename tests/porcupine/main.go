@@ -122,6 +122,8 @@ func (r *record) of(at place) (found bool, asked *part) {
 	case "txn":
 		space = "key"
 	case "acquire_all":
+	case "list": // its keys are also recorded as transactions of gets
+		return false, nil
 	case "range":
 		return at.space == "key" && r.answered() && r.Value == "" && strings.HasPrefix(at.name, r.Name), nil
 	case "put":
@@ -316,7 +318,7 @@ func checkHistory(records []record) (porcupine.CheckResult, string) {
 	names := map[place]bool{}
 	for i := range records {
 		r := &records[i]
-		if r.Name != "" && r.Op != "range" && !(r.Op == "put" && r.Mode == putSequential) {
+		if r.Name != "" && r.Op != "range" && r.Op != "list" && !(r.Op == "put" && r.Mode == putSequential) {
 			names[place{r.space(), r.Name}] = true
 		}
 		for _, asked := range r.List {

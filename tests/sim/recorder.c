@@ -64,6 +64,7 @@ static void record_request(struct recorder *recorder, uint8_t client, uint64_t n
     const struct recorder_observer *observer = &recorder->observer;
     if (observer->context != NULL) observer->sent(observer->context, client, request);
     if (wire_op_is_local(request->op)) return;
+    if (request->op == WIRE_OP_LIST || request->op == WIRE_OP_READ_LIST) return; // see sim_told.c
     if (recorder->clients[client].changes_only && !wire_op_is_logged(request->op)) return;
     if (wire_op_watches(request->op)) {
         note_question(history, client, request);
@@ -108,6 +109,8 @@ static uint64_t amount_of(const struct wire_reply *reply) {
 
 static void take_answer(struct history *history, struct history_operation *o, uint64_t now_ns,
                         const struct wire_reply *reply) {
+    if (wire_op_reads_parts(reply->op) && reply->status == WIRE_OK && reply->proof != 0)
+        o->asked.count = (uint16_t)reply->part; // the first frame that has arrived
     o->returned_ns = now_ns;
     o->status = reply->status;
     o->token = reply->token;

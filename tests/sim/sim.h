@@ -289,6 +289,7 @@ struct sim_stats {
     uint64_t elections, applied; // each command of a pack counts
     uint64_t interruptions;      // rounds that have left an entry unfinished
     uint64_t packed;             // commands that have joined another in a pack
+    uint64_t lists[2];           // of one revision: in one answer, and in parts
     uint64_t checked, unchecked; // operations that the replay checked, and could not check
     uint64_t histories_cut;      // runs that were too long for a history
     uint64_t opened, forged; // sealed frames that were accepted; datagrams of a party without keys

@@ -84,7 +84,13 @@ static void on_task_done(void *context, struct conclave_result *result, uint16_t
 // NOLINTBEGIN(bugprone-reserved-identifier)
 __typeof__(task_take_numbers) __real_task_take_numbers, __wrap_task_take_numbers;
 void __wrap_task_take_numbers(struct key_task *task, const struct engine_result *answer) {
-    if (task->done == on_task_done) note_answer(*(struct key_call *)task->context, answer);
+    if (task->done == on_task_done) {
+        struct key_call *call = task->context;
+        call->is_page = answer->op != WIRE_OP_LIST;
+        call->has_parts = answer->value_length == sizeof(struct wire_list_head) &&
+                          ((const struct wire_list_head *)answer->value)->id != 0;
+        note_answer(*call, answer);
+    }
     __real_task_take_numbers(task, answer);
 }
 // NOLINTEND(bugprone-reserved-identifier)
@@ -103,13 +109,16 @@ bool abandoned_get(struct client *client, const struct engine_get_options *optio
     return note_start(slot, engine_get(client->engine, client_clock(client), options, &task));
 }
 
-bool abandoned_list(struct client *client, const struct conclave_list_options *options,
-                    key_task_fn done) {
+bool abandoned_list(struct client *client, enum wire_listing listing,
+                    const struct conclave_list_options *options, key_task_fn done) {
     struct key_call *slot = take_slot(client);
     if (slot == NULL) return false;
     const struct engine_task task = prepare(slot, done);
-    slot->reads_values = !(options->flags & CONCLAVE_READ_NO_VALUES);
-    return note_start(slot, engine_list(client->engine, client_clock(client), options, &task));
+    slot->reads_values =
+        listing == WIRE_LISTING_KEYS && !(options->flags & CONCLAVE_READ_NO_VALUES);
+    told_list_begin(slot, listing, options);
+    return note_start(slot,
+                      engine_list(client->engine, client_clock(client), listing, options, &task));
 }
 
 bool abandoned_transact(struct client *client, const struct engine_transaction *transaction,

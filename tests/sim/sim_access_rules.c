@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "feed.h"
+#include "lists.h"
 #include "machine/machine.h"
 #include "operations.h"
 #include "sim_access.h"
@@ -28,6 +29,7 @@ struct asked {
     uint8_t client; // 0: a free place
     uint8_t space;
     bool for_moments; // a watch asks where to start
+    bool lists_leases;
     char name[NAME_KEPT];
 };
 
@@ -212,7 +214,7 @@ static uint8_t permissions_for(const struct access_policy *policy, uint32_t iden
 
 static bool role_allows(const struct access_policy *policy, uint32_t identity,
                         const struct asked *asked) {
-    uint8_t needs = needs_of(asked->op);
+    uint8_t needs = needs_of(asked->lists_leases ? WIRE_OP_LEASE_LIST : asked->op);
     return (needs & ~permissions_for(policy, identity, asked->space, asked->name,
                                      strlen(asked->name))) == 0;
 }
@@ -274,7 +276,8 @@ static void note_request(void *context, uint8_t client, const struct wire_reques
                             request->op,
                             client,
                             wire_request_space(request),
-                            request->op == WIRE_OP_WATCH && request->revision == 0};
+                            request->op == WIRE_OP_WATCH && request->revision == 0,
+                            request->op == WIRE_OP_LIST && request->mode == WIRE_LISTING_LEASES};
     memcpy(asked->name, wire_request_name(request),
            request->name_length < NAME_KEPT ? request->name_length : NAME_KEPT - 1);
 }

@@ -122,9 +122,10 @@ struct key_call {
     uint64_t order;             // rises with each call
     uint64_t session, sequence; // once it is abandoned
     uint64_t begun_ns;
-    uint32_t record;                 // of a transaction: its number in the history; 0: none
+    uint32_t record;                 // of a list or transaction: its number in the history; 0: none
     uint32_t conditions, actions[2]; // of a transaction; by result.succeeded
     bool changes, is_single, needs_no_results, reads_values;
+    bool is_page, has_parts; // of a list: the cluster's level is too low; it has needed READ_LIST
 };
 
 enum fate { FATE_READ = 1, FATE_REFUSED = 2 };
@@ -260,8 +261,8 @@ void abandoned_start_call(struct client *client, const struct engine_call *call,
 // The same for tasks. False: `done` will not be called.
 bool abandoned_get(struct client *client, const struct engine_get_options *options,
                    key_task_fn done);
-bool abandoned_list(struct client *client, const struct conclave_list_options *options,
-                    key_task_fn done);
+bool abandoned_list(struct client *client, enum wire_listing listing,
+                    const struct conclave_list_options *options, key_task_fn done);
 bool abandoned_transact(struct client *client, const struct engine_transaction *transaction,
                         key_task_fn done);
 void abandoned_check_frame(const struct client *client, const void *frame); // that it sends
@@ -282,6 +283,8 @@ void notices_check(struct client *client); // before the client does anything
 // sim_told.c
 void told_begin(struct key_call *call, const struct engine_transaction *transaction);
 void told_end(const struct key_call *call, const struct conclave_result *result);
+void told_list_begin(struct key_call *call, enum wire_listing listing,
+                     const struct conclave_list_options *options);
 void told_entries(const struct key_call *call, const struct conclave_result *result); // of a read
 
 // sim_heap.c

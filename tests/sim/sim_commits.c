@@ -117,7 +117,7 @@ static void read_large(struct client *client) {
     if (sim_draw(client->sim, 2) == 0)
         list = (struct conclave_list_options){
             .name = name, .name_length = NAME_BYTES, .end = "key/bih", .end_length = 7};
-    (void)abandoned_list(client, &list, on_read);
+    (void)abandoned_list(client, WIRE_LISTING_KEYS, &list, on_read);
 }
 
 void commits_do(struct client *client) {

@@ -90,6 +90,7 @@ bool sim_report_coverage(const struct sim_options *options, const struct sim_tot
                             all & ~(RARE_HOLDS | (options->bft ? NEED_A_HOLD : 0)));
     missing +=
         print_counts("packs", (const char *[]){"commands"}, &s->packed, 1, options->bft ? 0 : all);
+    missing += print_counts("lists", (const char *[]){"short", "in-parts"}, s->lists, 2, all);
     missing += print_counts("entries", (const char *[]){"interrupted"}, &s->interruptions, 1, all);
     if (missing != 0)
         printf("the runs have never done what is marked MISSING: check what should cause it\n");

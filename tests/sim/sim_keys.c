@@ -93,13 +93,20 @@ static void get_key(struct client *client) {
 static void list_keys(struct client *client) {
     static const char *const prefixes[] = {"", "key/", "job/", "k"};
     struct sim *sim = client->sim;
+    static const enum wire_listing others[] = {WIRE_LISTING_LOCKS, WIRE_LISTING_ELECTIONS,
+                                               WIRE_LISTING_LEASES, WIRE_LISTING_DECISIONS};
+    if (sim_draw(sim, 4) == 0) {
+        (void)abandoned_list(client, others[sim_draw(sim, 4)], &(struct conclave_list_options){},
+                             on_result);
+        return;
+    }
     struct conclave_list_options list = {.name = prefixes[sim_draw(sim, 4)]};
     list.name_length = strlen(list.name);
     list.flags = sim_draw(sim, 3) == 0 ? CONCLAVE_READ_NO_VALUES : 0;
-    list.max = (uint32_t)sim_draw(sim, 4);
+    list.max = sim_draw(sim, 2) == 0 ? 0 : (uint32_t)sim_draw(sim, 8);
     if (sim_draw(sim, 3) == 0) list.after = "key/2", list.after_length = 5;
     if (sim_draw(sim, 4) == 0) list.end = "key/c", list.end_length = 5;
-    (void)abandoned_list(client, &list, on_result);
+    (void)abandoned_list(client, WIRE_LISTING_KEYS, &list, on_result);
 }
 
 // A work queue: the client that deletes the first item gets it.
@@ -124,7 +131,7 @@ static void work(struct client *client) {
         return;
     }
     const struct conclave_list_options first = {CONCLAVE_NAMED("job/"), .max = 1};
-    (void)abandoned_list(client, &first, on_jobs);
+    (void)abandoned_list(client, WIRE_LISTING_KEYS, &first, on_jobs);
 }
 
 void keys_do(struct client *client) {

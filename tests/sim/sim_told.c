@@ -1,6 +1,7 @@
 // Records gets, lists and transactions as their caller sees them: its steps, and the results that
 // the engine reports. recorder.c has the requests that the engine has made of them. A read is
-// recorded as a transaction of gets. Checked at once:
+// recorded as a transaction of gets. A list is also recorded as a whole, with its revision, and the
+// replay compares it with the model's state there. Checked at once:
 //   - a transaction has one result for each action of the list that has run;
 //   - one that has not succeeded names one of its conditions;
 //   - a page is sorted by name.
@@ -144,8 +145,90 @@ static void add_entry(const struct key_call *call, const struct conclave_entry *
     add_result(client, o, &history->parts[o->asked.list.first], &got);
 }
 
+// The request has the end of a range as its value, and `after` as its only part.
+void told_list_begin(struct key_call *call, enum wire_listing listing,
+                     const struct conclave_list_options *options) {
+    struct history *history = call->client->sim->recorder.history;
+    struct history_operation *o = add_call(call->client, call->begun_ns);
+    struct history_part *after = o != NULL ? history_add_part(history, &o->asked.list) : NULL;
+    if (after == NULL) return;
+    call->record = history->operation_count;
+    o->asked.op = WIRE_OP_LIST;
+    o->asked.mode = options->end ? WIRE_LISTING_RANGE : listing;
+    o->asked.most = options->max;
+    if (options->name_length > 0)
+        o->asked.name =
+            history_name(history, WIRE_SPACE_KEY, options->name, (uint32_t)options->name_length);
+    if (options->end)
+        o->asked.value = history_text(history, options->end, (uint32_t)options->end_length);
+    if (options->after)
+        after->text = history_text(history, options->after, (uint32_t)options->after_length);
+}
+
+// Only the name and the numbers. add_entry() ties the value to the key's revision.
+static void add_listed_keys(struct history *history, struct history_operation *o,
+                            const struct conclave_result *result) {
+    for (const struct conclave_entry *key = result->entries; key < result->entries + result->listed;
+         key++) {
+        struct history_part *part = history_add_part(history, &o->list);
+        if (part == NULL) return;
+        *part = (struct history_part){key->created,
+                                      key->modified,
+                                      key->version,
+                                      key->lease,
+                                      .text = history_text(history, key->name, key->name_length),
+                                      .name = HISTORY_NO_NAME};
+    }
+}
+
+static void add_listed_claims(struct history *history, struct history_operation *o,
+                              const struct conclave_result *result) {
+    struct wire_place place;
+    for (uint32_t at = 0; at < result->value_length;
+         at += PADDED((uint32_t)sizeof place + place.name_length + place.note_length)) {
+        const char *record = (const char *)result->value + at;
+        memcpy(&place, record, sizeof place);
+        const struct wire_claim *claim = &place.claim;
+        struct history_part *part = history_add_part(history, &o->list);
+        if (part == NULL) return;
+        *part = (struct history_part){
+            claim->claim,
+            claim->lease,
+            claim->token,
+            claim->session,
+            o->asked.mode == WIRE_LISTING_ELECTIONS ? claim->priority : claim->limit,
+            .text = history_text(history, record + sizeof place, place.name_length),
+            .name = HISTORY_NO_NAME,
+            .what = claim->mode};
+    }
+}
+
+static void add_list(const struct key_call *call, const struct conclave_result *result) {
+    struct sim *sim = call->client->sim;
+    struct history *history = sim->recorder.history;
+    struct history_operation *o = &history->operations[call->record - 1];
+    uint64_t lost = history->lost;
+    o->returned_ns = sim->now_ns;
+    o->index = result->index;
+    o->total = result->count;
+    o->next_page = result->more;
+    if (wire_listing_has_keys(o->asked.mode)) {
+        add_listed_keys(history, o, result);
+    } else if (o->asked.mode != WIRE_LISTING_LEASES) {
+        add_listed_claims(history, o, result);
+    } else {
+        o->asked.op = WIRE_OP_LEASE_LIST; // it has the same records
+        history_take_answer(history, o, result->value, result->value_length);
+        o->asked.op = WIRE_OP_LIST;
+    }
+    o->is_cut = history->lost != lost;
+    sim->stats.lists[call->has_parts]++;
+}
+
 void told_entries(const struct key_call *call, const struct conclave_result *result) {
     struct client *client = call->client;
+    if (call->record != 0 && result->status == CONCLAVE_OK && !call->is_page)
+        add_list(call, result);
     for (uint32_t i = 0; i < result->listed; i++) {
         const struct conclave_entry *entry = &result->entries[i];
         if (i > 0 && strcmp(entry[-1].name, entry->name) >= 0)

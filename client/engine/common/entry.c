@@ -18,22 +18,23 @@ static bool is_large(uint8_t form, const void *value, uint32_t length, struct wi
 }
 
 // If the last record is incomplete, the list ends before it.
-bool entry_next(const struct engine_result *answer, uint32_t *at, struct conclave_entry *entry,
-                struct wire_large *large) {
+bool entry_read(const void *keys, size_t length, size_t *at, struct conclave_entry *entry,
+                struct entry_form *form) {
     struct wire_key key;
-    if (*at + sizeof key > answer->value_length) return false;
-    const char *bytes = (const char *)answer->value + *at;
+    if (*at + sizeof key > length) return false;
+    const char *bytes = (const char *)keys + *at;
     memcpy(&key, bytes, sizeof key);
-    uint32_t length = (uint32_t)sizeof key + key.name_length + key.value_length;
-    if (*at + length > answer->value_length) return false;
-    *at += PADDED(length);
+    uint32_t own = (uint32_t)sizeof key + key.name_length + key.value_length;
+    if (*at + own > length) return false;
+    *at += PADDED(own);
     const char *value = bytes + sizeof key + key.name_length;
-    bool elsewhere = is_large(key.form, value, key.value_length, large);
+    *form = (struct entry_form){.deadline_ns = key.form & WIRE_FORM_EXPIRES ? key.lease : 0};
+    bool elsewhere = is_large(key.form, value, key.value_length, &form->large);
     *entry = (struct conclave_entry){
         .name = bytes + sizeof key,
         .name_length = key.name_length,
         .value = elsewhere ? NULL : value,
-        .value_length = elsewhere ? large->length : key.value_length,
+        .value_length = elsewhere ? form->large.length : key.value_length,
         .created = key.created,
         .modified = key.modified,
         .version = key.version,
@@ -41,6 +42,16 @@ bool entry_next(const struct engine_result *answer, uint32_t *at, struct conclav
         .deadline_ms = deadline_ms_of(key.form, key.lease),
         .tag = key.form & WIRE_FORM_TAG,
     };
+    return true;
+}
+
+bool entry_next(const struct engine_result *answer, uint32_t *at, struct conclave_entry *entry,
+                struct wire_large *large) {
+    struct entry_form form;
+    size_t next = *at;
+    if (!entry_read(answer->value, answer->value_length, &next, entry, &form)) return false;
+    *at = (uint32_t)next;
+    *large = form.large;
     return true;
 }
 

@@ -5,6 +5,14 @@
 
 #include "types.h"
 
+struct entry_form { // what a struct conclave_entry does not say exactly
+    uint64_t deadline_ns;
+    struct wire_large large; // zeros unless the value is large
+};
+
+// Like entry_next(), for any bytes.
+bool entry_read(const void *keys, size_t length, size_t *at, struct conclave_entry *entry,
+                struct entry_form *form);
 // Reads the key at *at, which starts at 0, and moves *at behind it. False: there are no more. If
 // entry->value is NULL, *large says where the value is.
 bool entry_next(const struct engine_result *answer, uint32_t *at, struct conclave_entry *entry,

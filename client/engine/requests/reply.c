@@ -1,4 +1,5 @@
 // Matches a node's reply to the request that waits for it, and acts on its status.
+#include "lists.h"
 #include "private.h"
 
 struct engine_request *request_find_open(struct engine_requests *requests,
@@ -174,6 +175,25 @@ static void take_answer(struct engine_requests *requests, struct engine_request 
     }
 }
 
+static bool has_part(const struct wire_reply *reply) {
+    return wire_op_reads_parts(reply->op) && reply->status == WIRE_OK;
+}
+
+// The request stays open. If no further frame comes in time, it asks only for the later parts.
+static void await_next_part(struct engine_requests *requests, struct engine_request *request,
+                            uint32_t from, const struct wire_reply *reply) {
+    struct wire_request *wire = &request->wire;
+    uint64_t passed = reply->part - (wire->first_part + wire->count);
+    if (!note_leader(requests, request, from)) return;
+    if (passed < wire->mode) {
+        wire->count += (uint16_t)(passed + 1);
+        wire->mode -= (uint8_t)(passed + 1);
+    }
+    request->awaiting = false;
+    clist_remove(&request->silence);
+    request_sleep(requests, request, requests->now_ns + round_trip_timeout_ns(requests));
+}
+
 OUT_OF_LINE static void take_reply(struct engine_requests *requests, struct engine_request *request,
                                    uint32_t from, const struct wire_reply *reply) {
     bool no_session =
@@ -200,6 +220,13 @@ OUT_OF_LINE static void take_reply(struct engine_requests *requests, struct engi
         on_not_leader(requests, request, from, reply->leader_endpoint);
         return;
     }
+    if (has_part(reply) && !request->owned && request->wire.proof != 0) { // of a fetch (lists.h)
+        requests->hooks->feed_frame(requests, request, reply);
+        if (reply->detail & WIRE_PART_MORE) {
+            await_next_part(requests, request, from, reply);
+            return;
+        }
+    }
     round_trip_measure(requests, request);
     if (reply->status == WIRE_BUSY)
         on_busy(requests, request, reply->detail);
@@ -218,6 +245,8 @@ void request_reply(struct engine_requests *requests, uint32_t from,
         round_trip_note_stale(requests, reply);
         congestion_note_stale(requests, reply);
         if (reply->op == WIRE_OP_FEED) question_note_stale(requests, reply);
+        if (has_part(reply) && reply->detail == WIRE_PART_MORE)
+            requests->hooks->feed_frame(requests, NULL, reply);
         if (reply->op == WIRE_OP_COMMIT) requests->hooks->late_commit(requests, reply);
     } else if (reply->status != WIRE_OK || !request->session ||
                requests->options.takes_no_shortcuts) {

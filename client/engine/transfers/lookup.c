@@ -2,7 +2,6 @@
 // and the deadline. A SCAN of the name has these, and the upload with the large value. But it finds
 // nothing if the caller may not read the key, or if the key belongs to another group. So each of
 // them follows the other when that is not enough.
-#include "common/entry.h"
 #include "task.h"
 
 static void on_key(void *context, const struct engine_result *answer);
@@ -75,14 +74,14 @@ static void take_key(struct key_task *task, struct wire_large large) {
 static void on_key(void *context, const struct engine_result *answer) {
     struct key_task *task = context;
     struct lookup *lookup = &task->lookup;
-    struct wire_large large = {0};
-    uint32_t at = 0;
+    size_t at = 0;
     bool scanned = answer->op == WIRE_OP_SCAN;
-    bool found = answer->status == WIRE_OK && entry_next(answer, &at, &lookup->key, &large);
+    bool found = answer->status == WIRE_OK &&
+                 entry_read(answer->value, answer->value_length, &at, &lookup->key, &lookup->form);
     lookup->index = answer->index;
     if (!task->changes_keys) task->result.round_trip_us = answer->round_trip_ns / US_NS;
     if (found && (scanned || !(lookup->flags & CONCLAVE_READ_DEADLINE)))
-        take_key(task, large);
+        take_key(task, lookup->form.large);
     else if (scanned && answer->status == WIRE_OK)
         ask_again(task, WIRE_OP_GET);
     else if (answer->status == WIRE_OK || answer->status == WIRE_TOO_LARGE)

@@ -4,7 +4,7 @@
 //
 //   task.c         what all tasks share: their memory, their deadline and their end
 //   lookup.c       reads one key of any size
-//   listing.c      reads a page of keys
+//   listing.c      reads a list of keys, decisions, claims or leases
 //   transaction.c  chooses the form of a transaction with plan.h, sends it, and takes the answer
 //   emulate.c      starts commits without results
 //   outcome.c      the results of a transaction's actions
@@ -14,6 +14,8 @@
 #ifndef CONCLAVE_CLIENT_TRANSFERS_TASK_H
 #define CONCLAVE_CLIENT_TRANSFERS_TASK_H
 
+#include "common/entry.h"
+#include "lists.h"
 #include "plan.h"
 #include "transfers.h"
 
@@ -36,7 +38,24 @@ struct lookup {
     bool repeated;  // the value has changed while it was read
     uint64_t index; // of the last answer
     struct conclave_entry key;
+    struct entry_form form;
     struct engine_name name;
+};
+
+struct list_bytes { // the stream of a list. Unless it is empty, it has room for one more byte
+    char *bytes;
+    size_t length, capacity;
+};
+
+struct task_listing {
+    struct conclave_list_options options;
+    enum wire_listing kind;   // WIRE_LISTING_KEYS also stands for the ranges of `options`
+    bool for_mirror;          // see engine_list_for_mirror()
+    uint64_t *pages_until_ns; // of the engine: until then, the cluster is taken to have no LIST
+    struct wire_list_head head;
+    struct list_bytes fetched;
+    size_t reached;       // the most bytes that an earlier attempt has got
+    uint64_t deadline_ns; // for further attempts
 };
 
 struct step_note {   // what the engine remembers beside a step
@@ -98,7 +117,7 @@ struct key_task {
     // From here on, nothing is zeroed at the beginning.
     struct lookup lookup;
     union {
-        struct conclave_list_options listing;
+        struct task_listing listing;
         struct task_transaction transaction;
     };
     _Alignas(8) char room[TASK_ROOM_BYTES]; // the first memory of `scratch`
@@ -139,8 +158,17 @@ enum wire_status_code task_finish_later(struct key_task *task, enum wire_status_
 enum wire_status_code lookup_start(struct key_task *task, const void *name, size_t length,
                                    uint32_t flags, lookup_done_fn done);
 enum wire_status_code get_start(struct key_task *task, const struct engine_get_options *options);
-enum wire_status_code listing_start(struct key_task *task,
-                                    const struct conclave_list_options *options);
+enum wire_status_code listing_start(struct key_task *task, struct task_listing listing);
+
+// ---- fetch.c
+// Reads the parts of a list. The caller releases list->bytes after `done`, whatever the result.
+enum wire_status_code fetch_list_start(struct engine_transfers *transfers,
+                                       const struct wire_list_head *head, uint64_t proof,
+                                       struct list_bytes *list, struct transfer_parameters order);
+// Each frame of an answer to a request with a proof. After the last one, the request ends as usual.
+void fetch_take_frame(struct engine_request *request, const struct wire_reply *reply);
+// A frame that has come after the last one of its answer.
+void fetch_take_late_frame(struct engine_transfers *transfers, const struct wire_reply *reply);
 
 // ---- transaction.c. These three prepare a transaction: they reserve, copy and check its steps.
 enum wire_status_code transaction_reserve(struct key_task *task, uint32_t count, bool is_single);

@@ -161,6 +161,12 @@ static void leases_are_listed_and_renewed_together(void **state) {
     } while (next);
     assert_int_equal(found, 99);
     assert_true(count >= 99);
+    static struct conclave_lease all[1000];
+    ok(conclave_lease_list(c, &next, all, 1000, &found, &count));
+    assert_true(next == 0 && found == count);
+    ok(conclave_lease_list(c, &next, all, 60, &found,
+                           &count)); // they do not fit, so this is a page
+    assert_true(next != 0 && found <= CONCLAVE_LIST_MAX);
     conclave_close(c);
 }
 
@@ -220,7 +226,7 @@ static void a_prefix_is_read_page_by_page(void **state) {
     uint32_t seen = 0, pages = 0;
     for (bool more = true; more; pages++) {
         const struct conclave_list_options options = {CONCLAVE_NAMED("job/"), .after = after,
-                                                      .after_length = strlen(after)};
+                                                      .after_length = strlen(after), .max = 3};
         const struct conclave_result *page;
         ok(conclave_keys_list(c, &options, &page));
         assert_int_equal(page->count, 20);
@@ -234,7 +240,11 @@ static void a_prefix_is_read_page_by_page(void **state) {
         conclave_free(page);
     }
     assert_int_equal(seen, 20);
-    assert_true(pages > 5);
+    assert_int_equal(pages, 7);
+    const struct conclave_result *all;
+    ok(conclave_keys_list(c, &(struct conclave_list_options){CONCLAVE_NAMED("job/")}, &all));
+    assert_true(all->listed == 20 && !all->more);
+    conclave_free(all);
     conclave_close(c);
 }
 

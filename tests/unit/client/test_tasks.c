@@ -579,16 +579,69 @@ static void delete_a(void) {
     world.stalled_op = WIRE_OP_SCAN;
 }
 
-static void a_list_goes_on_behind_a_large_key_that_is_deleted(void **state) {
+static void a_page_goes_on_behind_a_large_key_that_is_deleted(void **state) {
     assert_int_equal(transact(STEPS(PUT("a", LARGE), PUT("b", LARGE), PUT("c", 1))), WIRE_OK);
+    world.level = FEATURE_LISTS - 1;
     at(WIRE_OP_SCAN, delete_a);
-    assert_int_equal(
-        engine_list(h->engine, h->now_ns, &(struct conclave_list_options){0}, new_task()), WIRE_OK);
+    assert_int_equal(engine_list(h->engine, h->now_ns, WIRE_LISTING_KEYS,
+                                 &(struct conclave_list_options){0}, new_task()),
+                     WIRE_OK);
     harness_run(h, 100 * MS);
     world.stalled_op = 0;
     assert_int_equal(await(WIRE_OK), WIRE_OK);
     assert_string_equal(told.name, "b");
     assert_true(told.has_value && told.result.more && told.result.count == 2);
+}
+
+static uint16_t list(struct conclave_list_options options) {
+    return await(engine_list(h->engine, h->now_ns, WIRE_LISTING_KEYS, &options, new_task()));
+}
+
+static void a_short_list_is_one_request_and_allocates_nothing(void **state) {
+    assert_int_equal(transact(STEPS(PUT("a", 7), PUT("b", 8), PUT("c", 9))), WIRE_OK);
+    uint64_t sent = counted(ENGINE_COUNT_REQUESTS_SENT);
+    assert_int_equal(list((struct conclave_list_options){.after = "a", .after_length = 1}),
+                     WIRE_OK);
+    assert_string_equal(told.name, "b");
+    assert_true(told.has_value && told.result.listed == 2 && told.result.count == 3);
+    assert_int_equal(counted(ENGINE_COUNT_REQUESTS_SENT) - sent, 1);
+    assert_int_equal(world.allocations, 0);
+}
+
+static void only_the_first_page_tries_a_level_that_is_missing(void **state) {
+    const struct conclave_list_options rest = {.after = "a", .after_length = 1};
+    assert_int_equal(transact(STEPS(PUT("a", 900), PUT("b", 900), PUT("c", 900))), WIRE_OK);
+    uint64_t sent = counted(ENGINE_COUNT_REQUESTS_SENT);
+    world.level = FEATURE_LISTS - 1;
+    assert_true(list((struct conclave_list_options){}) == WIRE_OK && told.result.more);
+    assert_true(list(rest) == WIRE_OK && told.result.listed == 1);
+    assert_int_equal(counted(ENGINE_COUNT_REQUESTS_SENT) - sent, 3);
+    assert_null(engine_problem(h->engine));
+    upgrade();
+    harness_run(h, 2 * SECOND);
+    assert_true(list(rest) == WIRE_OK && told.result.listed == 2);
+}
+
+static void a_list_without_memory_says_so(void **state) {
+    assert_int_equal(transact(STEPS(PUT("a", LARGE), PUT("b", LARGE))), WIRE_OK);
+    world.failing_allocation = world.allocations + 1;
+    assert_int_equal(list((struct conclave_list_options){}), ENGINE_SYSTEM);
+    assert_true(list((struct conclave_list_options){}) == WIRE_OK && told.has_value);
+}
+
+static bool forget_lists(struct fake_cluster *fake, uint32_t node,
+                         const struct wire_request *request, struct wire_reply *reply) {
+    if (request->op != WIRE_OP_READ_LIST || request->first_part + request->count == 0) return false;
+    reply->status = WIRE_COMPACTED;
+    return true;
+}
+
+static void a_list_that_never_gets_further_ends(void **state) {
+    assert_int_equal(transact(STEPS(PUT("a", LARGE))), WIRE_OK);
+    h->fake.before = forget_lists;
+    uint16_t status = list((struct conclave_list_options){});
+    assert_true(status == WIRE_BUSY || status == ENGINE_TIMEOUT);
+    assert_true(counted(ENGINE_COUNT_READS_REPEATED) > 1);
 }
 
 // ---------------------------------------------------------------- fences
@@ -745,7 +798,11 @@ SUITE(client_tasks) {
         TEST(long_results_are_dropped_and_their_loss_repeats_nothing),
         TEST(a_full_cluster_still_deletes),
         TEST(each_lack_of_memory_is_reported),
-        TEST(a_list_goes_on_behind_a_large_key_that_is_deleted),
+        TEST(a_short_list_is_one_request_and_allocates_nothing),
+        TEST(only_the_first_page_tries_a_level_that_is_missing),
+        TEST(a_list_without_memory_says_so),
+        TEST(a_list_that_never_gets_further_ends),
+        TEST(a_page_goes_on_behind_a_large_key_that_is_deleted),
         TEST(a_write_under_an_exclusive_grant_does_not_follow_its_downgrade),
         TEST(a_kept_lock_goes_back_if_its_use_ends_during_a_task),
         TEST(a_use_that_has_ended_never_holds_although_its_lock_is_kept),

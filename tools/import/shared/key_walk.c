@@ -5,6 +5,8 @@
 #include <xxhash.h>
 
 #define WHAT "Reading the cluster's keys"
+// The walk tells its progress after each page, and its visitor may end it.
+#define PAGE_KEYS 1024u
 
 static struct conclave_list_options options_for(const struct target *target, uint32_t flags,
                                                 char end[CONCLAVE_NAME_MAX]) {
@@ -47,6 +49,7 @@ void key_walk_run(struct target *target, uint32_t flags, GArray *known,
     char end[CONCLAVE_NAME_MAX], after[CONCLAVE_NAME_MAX];
     struct conclave_list_options options = options_for(target, flags, end);
     options.after = after;
+    options.max = PAGE_KEYS;
     g_array_sort(known, compare);
     progress_begin("listing the cluster");
     uint64_t done = 0;
