@@ -67,31 +67,18 @@ static enum conclave_status print_key(struct cli *cli, struct get *get,
     return CONCLAVE_OK;
 }
 
-// Large values are read only now, so that the simple format needs memory for only a few of them.
-static enum conclave_status add_listed(struct cli *cli, struct get *get,
-                                       const struct conclave_entry *key) {
-    const struct conclave_entry *large = NULL;
-    enum conclave_status status =
-        key->value ? CONCLAVE_OK
-                   : conclave_key_get(cli->handle, key->name, key->name_length, 0, &large);
-    if (status == CONCLAVE_OK) add_key(get, large ? large : key, 0);
-    conclave_free(large);
-    return status == CONCLAVE_NOT_FOUND ? CONCLAVE_OK : status;
-}
+#define PRINTED_AT_ONCE 256u
 
-// at_once: prints each page, so that the records of a million keys are never in memory together.
-static enum conclave_status add_pages(struct cli *cli, struct get *get,
-                                      const struct listing *listing, bool at_once) {
+// at_once: prints as it goes, so that the records of a million keys are never in memory together.
+static void add_pages(struct get *get, const struct listing *listing, bool at_once) {
     for (const struct listing_page *page = listing->pages; page; page = page->next) {
         for (uint32_t i = 0; i < page->count; i++) {
-            enum conclave_status status = add_listed(cli, get, &page->keys[i]);
-            if (status != CONCLAVE_OK) return status;
+            add_key(get, &page->keys[i], 0);
+            if (!at_once || get->records.count < PRINTED_AT_ONCE) continue;
+            records_print_simple(&get->records);
+            records_cut(&get->records, 0);
         }
-        if (!at_once) continue;
-        records_print_simple(&get->records);
-        records_cut(&get->records, 0);
     }
-    return CONCLAVE_OK;
 }
 
 static int list_keys(struct cli *cli, struct get *get, const char *prefix, size_t length,
@@ -108,9 +95,7 @@ static int list_keys(struct cli *cli, struct get *get, const char *prefix, size_
         struct listing listing;
         status = listing_read(cli, &options, &listing);
         one_group = cli->one_group || conclave_groups(cli->handle) == 1;
-        if (status == CONCLAVE_OK)
-            status =
-                add_pages(cli, get, &listing, one_group && output_manner.format == OUTPUT_SIMPLE);
+        add_pages(get, &listing, one_group && output_manner.format == OUTPUT_SIMPLE);
         count += listing.total;
         revision = listing.revision;
         listing_free(&listing);

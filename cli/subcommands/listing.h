@@ -1,6 +1,7 @@
-// Reads all keys or decisions with a prefix from one group, several pages at a time.
+// Reads all keys or decisions with a prefix from one group.
 //
-// Each page is correct at its own moment. A key that exists all the time is listed exactly once.
+// They come in one page, as the state of one revision. Only below feature level 15 are there
+// several pages. Each is then correct at its own moment.
 #ifndef CONCLAVE_CLI_LISTING_H
 #define CONCLAVE_CLI_LISTING_H
 
@@ -17,7 +18,7 @@ struct listing_options {
 struct listing_page {
     struct listing_page *next;
     uint32_t count; // of `keys`
-    // The keys' names and values follow. A large value is NULL: read it yourself.
+    // The keys' names and values follow.
     struct conclave_entry keys[];
 };
 

@@ -1,5 +1,4 @@
-// Lists of keys that are read in several parts at once. This file plays the library and the
-// cluster, and answers requests in a random order.
+// The command line joins the pages that it gets below level 15. This file plays the library.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,78 +11,62 @@
 #include "conclave_random.h"
 #include "listing.h"
 
-#define KEYS       5000u
-#define OPERATIONS 8u
-
-struct question {
-    char after[CONCLAVE_NAME_MAX + 1];
-    conclave_done_fn done;
-    void *context;
-};
+#define KEYS 5000u
 
 static struct conclave {
     char names[KEYS][CONCLAVE_NAME_MAX + 1]; // sorted
     uint32_t count, page;
-    struct question open[OPERATIONS];
-    uint32_t open_count, answers, rounds;
+    uint32_t answers;
     uint32_t failing; // number of the answer that is a timeout; 0: none
     uint64_t random;
 } fake;
 static struct cli cli = {.handle = &fake};
-static uint32_t failures_noted;
 
-void failure_note(struct failure *failure, const struct conclave_result *result) {
-    failures_noted += failure == &cli.failure && result->status != CONCLAVE_OK;
+void answer_told(void *context, const struct conclave_result *result) {
+    struct answer *answer = context;
+    answer->result = *result;
+    if (result->status == CONCLAVE_OK) answer->read(answer->context, result);
 }
 
-int conclave_fd(const conclave_t *c) {
-    return -1;
+enum conclave_status answer_wait(struct cli *waiting, struct answer *answer,
+                                 enum conclave_status started) {
+    return answer->result.status;
 }
 
-int conclave_timeout_ms(const conclave_t *c) {
-    return 0;
-}
-
-enum conclave_status conclave_keys_list_start(conclave_t *c,
-                                              const struct conclave_list_options *options,
-                                              conclave_done_fn done, void *context) {
-    if (c->open_count == OPERATIONS) return CONCLAVE_LIMIT;
-    struct question *question = &c->open[c->open_count++];
-    *question = (struct question){.done = done, .context = context};
-    assert_in_range(options->after_length, 0, CONCLAVE_NAME_MAX);
-    memcpy(question->after, options->after, options->after_length);
-    return CONCLAVE_OK;
-}
-
-enum conclave_status conclave_call(conclave_t *c, const struct conclave_request *decisions,
+static enum conclave_status answer(conclave_t *c, const char *after, uint32_t max, bool tells_more,
                                    conclave_done_fn done, void *context) {
-    const struct conclave_list_options options = {.after = decisions->value,
-                                                  .after_length = decisions->value_length};
-    return conclave_keys_list_start(c, &options, done, context);
-}
-
-static void answer(conclave_t *c, const struct question *question) {
-    struct conclave_entry keys[CONCLAVE_LIST_MAX];
+    static struct conclave_entry keys[KEYS];
     struct conclave_result page = {.entries = keys, .count = c->count, .index = 1000 + c->answers};
-    for (uint32_t i = 0; i < c->count && page.listed < c->page; i++) {
-        if (strcmp(c->names[i], question->after) <= 0) continue;
+    uint32_t i = 0;
+    for (; i < c->count && page.listed < c->page && (max == 0 || page.listed < max); i++) {
+        if (after && strcmp(c->names[i], after) <= 0) continue;
         keys[page.listed++] = (struct conclave_entry){.name = c->names[i],
                                                       .name_length = (uint32_t)strlen(c->names[i]),
                                                       .value = c->names[i],
                                                       .value_length = 2};
     }
+    page.more = tells_more && i < c->count;
     if (++c->answers == c->failing) page.status = CONCLAVE_TIMEOUT;
-    question->done(question->context, &page);
+    done(context, &page);
+    memset(keys, 0xee, page.listed * sizeof *keys);
+    return CONCLAVE_OK;
 }
 
-void conclave_process(conclave_t *c) {
-    c->rounds++;
-    for (uint32_t left = c->open_count; left > 0; left--) {
-        struct question *chosen = &c->open[random_next(&c->random) % c->open_count];
-        struct question question = *chosen;
-        *chosen = c->open[--c->open_count];
-        answer(c, &question);
-    }
+enum conclave_status conclave_keys_list_start(conclave_t *c,
+                                              const struct conclave_list_options *options,
+                                              conclave_done_fn done, void *context) {
+    return answer(c, options->after, options->max, true, done, context);
+}
+
+enum conclave_status conclave_decisions_start(conclave_t *c, const char *prefix, const char *after,
+                                              uint32_t max, bool names_only, conclave_done_fn done,
+                                              void *context) {
+    return answer(c, after, max, true, done, context);
+}
+
+enum conclave_status conclave_call(conclave_t *c, const struct conclave_request *decisions,
+                                   conclave_done_fn done, void *context) {
+    return answer(c, decisions->value, 0, false, done, context);
 }
 
 static void store_numbered_keys(void) {
@@ -125,7 +108,7 @@ static void expect_keys(uint64_t limit) {
     listing_free(&listing);
 }
 
-// Among these names are the longest possible ones, and those at which parts are split.
+// Among these names are the longest possible ones.
 static void each_key_is_listed_once_and_in_order(void **state) {
     for (uint32_t seed = 0; seed < 30; seed++) {
         char name[CONCLAVE_NAME_MAX + 1];
@@ -138,11 +121,14 @@ static void each_key_is_listed_once_and_in_order(void **state) {
     }
 }
 
-static void several_pages_are_read_at_once(void **state) {
-    store_numbered_keys();
-    expect_keys(0);
-    assert_in_range(fake.rounds, 1, KEYS / fake.page / 4);
-    assert_in_range(fake.answers, 1, KEYS / fake.page * 3 / 2);
+static void a_whole_list_is_one_call(void **state) {
+    for (uint32_t decisions = 0; decisions < 2; decisions++) {
+        store_numbered_keys();
+        fake.page = KEYS;
+        fake.random = decisions;
+        expect_keys(0);
+        assert_int_equal(fake.answers, 1);
+    }
 }
 
 static void a_limit_takes_the_first_keys(void **state) {
@@ -151,23 +137,21 @@ static void a_limit_takes_the_first_keys(void **state) {
     assert_int_equal(fake.answers, 6);
 }
 
-static void an_error_leaves_no_pages_and_no_open_requests(void **state) {
+static void an_error_leaves_no_pages(void **state) {
     struct listing listing;
     store_numbered_keys();
     fake.failing = 50;
     assert_int_equal(listing_read(&cli, &(struct listing_options){.prefix = ""}, &listing),
                      CONCLAVE_TIMEOUT);
     assert_null(listing.pages);
-    assert_int_equal(fake.open_count, 0);
-    assert_int_equal(failures_noted, 1); // later pages would hide its reason
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_key_is_listed_once_and_in_order),
-        cmocka_unit_test(several_pages_are_read_at_once),
+        cmocka_unit_test(a_whole_list_is_one_call),
         cmocka_unit_test(a_limit_takes_the_first_keys),
-        cmocka_unit_test(an_error_leaves_no_pages_and_no_open_requests),
+        cmocka_unit_test(an_error_leaves_no_pages),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
