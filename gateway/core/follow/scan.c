@@ -1,33 +1,30 @@
-// Reads all keys from the cluster, in parallel pages, for the mirror (the local copy). See scan.h.
+// Reads all keys from the cluster, page by page, for the mirror (the local copy). See scan.h.
 #include "scan.h"
 
 #include "follow_internal.h"
 
-#define SCANNERS_MAX 32u
-#define SPLIT_KEYS   64u // a scanner with fewer keys keeps them
+#define RANGES_MAX 3u
+
+struct scanner { // reads one range of the scan
+    struct scan *scan;
+    bool is_internal;
+    bool asks, rests; // it waits for a page, or for an allowance
+    struct stored_name from, to, after;
+    uint64_t min_revision; // the mirror's `complete`, before the page was read
+    struct key_task *task;
+};
 
 struct scan {
     struct upstream *upstream;
     struct scan **handle; // NULL: it has ended, and waits for its scanners
     void (*done)(void *context, enum wire_status_code status);
     void *context;
-    uint32_t scanners;
-    GQueue fetching; // the scanners that read a large value
+    uint32_t users; // scanners that have not ended, and functions that need the scan
+    uint32_t count;
+    struct scanner scanners[RANGES_MAX];
     // Only for a paced one
     scan_key_fn *on_key;
-    int64_t allowance; // requests that it may still send
-    GQueue resting;    // the scanners that wait for it
-};
-
-struct scanner { // reads one range of the scan, page by page
-    struct scan *scan;
-    uint8_t mode;
-    struct stored_name from, to;
-    uint64_t left;         // keys, as far as the last page knew
-    uint64_t min_revision; // the mirror's `complete`, before the page was read
-    _Alignas(8) uint8_t page[WIRE_ANSWER_MAX];
-    uint32_t at, length;
-    uint8_t *large; // the value of the key at `at`
+    int64_t allowance; // frames that it may still read
 };
 
 static void read_page(struct scanner *scanner);
@@ -39,176 +36,97 @@ static void end_scan(struct scan *scan, enum wire_status_code status) {
 }
 
 static void release_scan(struct scan *scan) {
-    g_assert(scan->scanners > 0);
-    if (scan->scanners == 1) end_scan(scan, WIRE_OK);
-    if (--scan->scanners == 0) g_free(scan);
+    g_assert(scan->users > 0);
+    if (scan->users == 1) end_scan(scan, WIRE_OK);
+    if (--scan->users > 0) return;
+    for (uint32_t i = 0; i < scan->count; i++) g_free(scan->scanners[i].task);
+    g_free(scan);
 }
 
 static void end_scanner(struct scanner *scanner, enum wire_status_code status) {
-    struct scan *scan = scanner->scan;
-    g_free(scanner->large);
-    g_free(scanner);
-    if (status != WIRE_OK) end_scan(scan, status);
-    release_scan(scan);
+    if (status != WIRE_OK) end_scan(scanner->scan, status);
+    release_scan(scanner->scan);
 }
 
-static void begin_scanner(struct scan *scan, uint8_t mode, struct range range) {
-    struct scanner *scanner = g_new0(struct scanner, 1);
-    scanner->scan = scan;
-    scanner->mode = mode;
-    scanner->from = names_store((struct bytes){0}, range.from);
-    scanner->to = names_store((struct bytes){0}, range.to);
-    scan->scanners++;
+static void begin_scanner(struct scan *scan, bool is_internal, struct range range) {
+    if (scan->handle == NULL) return;
+    struct scanner *scanner = &scan->scanners[scan->count++];
+    *scanner = (struct scanner){.scan = scan,
+                                .is_internal = is_internal,
+                                .from = names_store((struct bytes){0}, range.from),
+                                .to = names_store((struct bytes){0}, range.to),
+                                .task = g_malloc(engine_task_bytes())};
+    scan->users++;
     read_page(scanner);
-}
-
-// False: the scanner rests, and then reads its page again.
-static bool spend_allowance(struct scanner *scanner, uint32_t requests) {
-    struct scan *scan = scanner->scan;
-    if (scan->on_key == NULL) return true;
-    if (scan->allowance > 0) {
-        scan->allowance -= requests;
-        return true;
-    }
-    g_queue_push_tail(&scan->resting, scanner);
-    return false;
 }
 
 // ---------------------------------------------------------------- pages
 
-// NULL at the end of the page.
-static const struct wire_key *key_at(const uint8_t *page, uint32_t at, uint32_t length) {
-    const struct wire_key *key = (const struct wire_key *)(const void *)(page + at);
-    bool fits = at + sizeof *key <= length &&
-                at + sizeof *key + key->name_length + key->value_length <= length;
-    return fits ? key : NULL;
-}
-
-static struct bytes name_of(const struct wire_key *key) {
-    return (struct bytes){(const uint8_t *)(key + 1), key->name_length};
-}
-
-static struct bytes value_of(const struct wire_key *key) {
-    return (struct bytes){(const uint8_t *)(key + 1) + key->name_length, key->value_length};
-}
-
-static void load_key(struct scanner *scanner, const struct wire_key *key, struct bytes value) {
+// Returns the bytes that the key has taken in its page.
+static size_t load_key(struct scanner *scanner, const struct conclave_entry *key,
+                       const struct entry_form *form) {
     const struct scan *scan = scanner->scan;
-    bool is_large = (key->form & WIRE_FORM_LARGE) && value.length > 0; // and not gone
-    const struct record record = {.name = name_of(key),
-                                  .value = value,
-                                  .created = key->created,
-                                  .modified = key->modified,
-                                  .number = key->version,
-                                  .lease = key->lease,
-                                  .form = key->form & ~WIRE_FORM_LARGE,
-                                  .internal = (scanner->mode & WIRE_SCAN_INTERNAL) != 0,
-                                  .upload = is_large ? large_of(value_of(key)).upload : 0};
+    const struct record record = {
+        .name = {(const uint8_t *)key->name, key->name_length},
+        .value = {key->value, key->value_length},
+        .created = key->created,
+        .modified = key->modified,
+        .number = key->version,
+        .lease = form->deadline_ns ?: key->lease,
+        .form = (uint8_t)(key->tag | (form->deadline_ns != 0 ? WIRE_FORM_EXPIRES : 0)),
+        .internal = scanner->is_internal,
+        .upload = form->large.upload};
     if (scan->on_key == NULL)
         mirror_load(scan->upstream->keyspace->mirror, &record);
-    else if (is_large || !(key->form & WIRE_FORM_LARGE))
+    else
         scan->on_key(scan->context, &record, scanner->min_revision);
-    scanner->from = names_store((struct bytes){0}, record.name);
-    scanner->mode |= WIRE_SCAN_AFTER;
-    scanner->at += PADDED((uint32_t)sizeof *key + key->name_length + key->value_length);
-    scanner->left--;
+    scanner->after = names_store((struct bytes){0}, record.name);
+    return sizeof(struct wire_key) + key->name_length + key->value_length;
 }
 
-static void ask(struct scanner *scanner, struct engine_call call, engine_done_fn done) {
-    call.op = WIRE_OP_SCAN;
-    call.mode |= scanner->mode;
-    call.name = (const char *)scanner->from.data;
-    call.name_length = scanner->from.length;
-    call.value = scanner->to.data;
-    call.value_length = scanner->to.length;
-    enum wire_status_code status = upstream_call(scanner->scan->upstream, &call, done, scanner);
-    if (status != WIRE_OK) end_scanner(scanner, status);
-}
-
-// False: the scanner has ended, or asks for its page again.
-static bool accept_result(struct scanner *scanner, enum wire_status_code status) {
-    if (scanner->scan->handle != NULL && status == WIRE_OK) return true;
-    if (scanner->scan->handle == NULL || status != ENGINE_TIMEOUT) {
-        end_scanner(scanner, status);
-        return false;
-    }
-    metrics[COUNT_LOAD_RETRIES]++;
-    read_page(scanner);
-    return false;
-}
-
-// Has the middle key of the scanner's range, and gives the second half to a new scanner.
-static void on_middle(void *context, const struct engine_result *result) {
+static void on_page(void *context, struct conclave_result *page, uint16_t detail) {
     struct scanner *scanner = context;
-    if (!accept_result(scanner, result->status)) return;
-    const struct wire_key *middle = key_at(result->value, 0, result->value_length);
-    if (middle != NULL) {
-        struct stored_name end = scanner->to;
-        scanner->to = names_store((struct bytes){0}, name_of(middle));
-        begin_scanner(scanner->scan, scanner->mode & WIRE_SCAN_INTERNAL,
-                      (struct range){stored_bytes(&scanner->to), stored_bytes(&end)});
-    }
-    read_page(scanner);
-}
-
-static void load_page(struct scanner *scanner);
-
-// A value that is gone has been replaced, and the feed brings that change.
-static void on_large(void *context, const struct engine_result *result) {
-    struct scanner *scanner = context;
-    g_queue_remove(&scanner->scan->fetching, scanner);
-    bool gone = result->status == WIRE_NOT_FOUND;
-    if (!accept_result(scanner, gone ? WIRE_OK : result->status)) return;
-    const struct wire_key *key = key_at(scanner->page, scanner->at, scanner->length);
-    load_key(scanner, key,
-             (struct bytes){scanner->large, gone ? 0 : large_of(value_of(key)).length});
-    load_page(scanner);
-}
-
-static void fetch_large(struct scanner *scanner, const struct wire_key *key) {
-    enum wire_status_code status =
-        large_fetch(scanner->scan->upstream, name_of(key), large_of(value_of(key)), &scanner->large,
-                    on_large, scanner);
-    if (status == WIRE_OK)
-        g_queue_push_tail(&scanner->scan->fetching, scanner);
-    else
-        end_scanner(scanner, status);
-}
-
-static void load_page(struct scanner *scanner) {
-    for (const struct wire_key *key;
-         (key = key_at(scanner->page, scanner->at, scanner->length)) != NULL;) {
-        if (key->form & WIRE_FORM_LARGE) {
-            if (spend_allowance(scanner, 1 + large_of(value_of(key)).length / WIRE_VALUE_MAX))
-                fetch_large(scanner, key);
-            return;
-        }
-        load_key(scanner, key, value_of(key));
-    }
-    if (scanner->left == 0 || scanner->at == 0)
-        end_scanner(scanner, WIRE_OK);
-    else if (scanner->left >= SPLIT_KEYS && scanner->scan->scanners < SCANNERS_MAX &&
-             scanner->scan->on_key == NULL)
-        ask(scanner,
-            (struct engine_call){.mode = WIRE_SCAN_NAMES, .count = 1, .skip = scanner->left / 2},
-            on_middle);
-    else
+    struct scan *scan = scanner->scan;
+    enum wire_status_code status = (enum wire_status_code)page->status;
+    const struct entry_form *forms = page->value;
+    scanner->asks = false;
+    if (scan->handle != NULL && (status == ENGINE_TIMEOUT || status == WIRE_BUSY)) {
+        metrics[COUNT_LOAD_RETRIES]++;
         read_page(scanner);
+        return;
+    }
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < page->listed && scan->handle != NULL; i++)
+        bytes += load_key(scanner, &page->entries[i], &forms[i]);
+    scan->allowance -= (int64_t)(1 + bytes / WIRE_LIST_PART_BYTES);
+    if (status == WIRE_OK && page->more && scan->handle != NULL)
+        read_page(scanner);
+    else
+        end_scanner(scanner, status);
 }
 
-static void on_page(void *context, const struct engine_result *result) {
-    struct scanner *scanner = context;
-    if (!accept_result(scanner, result->status)) return;
-    scanner->at = 0;
-    scanner->length = min_u32(result->value_length, sizeof scanner->page);
-    scanner->left = result->total;
-    if (scanner->length > 0) memcpy(scanner->page, result->value, scanner->length);
-    load_page(scanner);
-}
-
+// A paced scan runs beside the gateway's clients. If they fill the engine, it rests too.
 static void read_page(struct scanner *scanner) {
-    scanner->min_revision = mirror_state(scanner->scan->upstream->keyspace->mirror)->complete;
-    if (spend_allowance(scanner, 1)) ask(scanner, (struct engine_call){0}, on_page);
+    const struct scan *scan = scanner->scan;
+    struct upstream *upstream = scan->upstream;
+    const struct conclave_list_options options = {
+        .name = scanner->from.data,
+        .name_length = scanner->from.length,
+        .end = scanner->to.data,
+        .end_length = scanner->to.length,
+        .after = scanner->after.data,
+        .after_length = scanner->after.length,
+        .flags = scanner->is_internal ? CONCLAVE_READ_INTERNAL : 0};
+    scanner->rests = scan->on_key != NULL && scan->allowance <= 0;
+    if (scanner->rests) return;
+    scanner->min_revision = mirror_state(upstream->keyspace->mirror)->complete;
+    upstream->wake(upstream);
+    enum wire_status_code status =
+        engine_list_for_mirror(upstream->engine, upstream_now_ns(upstream), &options,
+                               &(struct engine_task){scanner->task, on_page, scanner});
+    scanner->asks = status == WIRE_OK;
+    scanner->rests = status == ENGINE_LIMIT && scan->on_key != NULL;
+    if (!scanner->asks && !scanner->rests) end_scanner(scanner, status);
 }
 
 // ---------------------------------------------------------------- the whole scan
@@ -218,7 +136,7 @@ static struct scan *create(struct upstream *upstream, struct scan **handle,
                            void *context) {
     struct scan *scan = *handle = g_new(struct scan, 1);
     *scan = (struct scan){upstream, handle, done, context,
-                          .scanners = 1}; // keeps the scan until release_scan()
+                          .users = 1}; // keeps the scan until release_scan()
     return scan;
 }
 
@@ -227,7 +145,7 @@ void scan_begin_internal(struct upstream *upstream, struct bytes head, struct sc
     struct scan *scan = create(upstream, handle, done, context);
     uint8_t end[WIRE_NAME_MAX];
     g_assert(head.length <= sizeof end);
-    begin_scanner(scan, WIRE_SCAN_INTERNAL, range_of_prefix(head, end));
+    begin_scanner(scan, true, range_of_prefix(head, end));
     release_scan(scan);
 }
 
@@ -239,9 +157,9 @@ void scan_begin_paced(struct upstream *upstream, struct scan **handle, scan_key_
     const uint8_t shared[] = {WIRE_INTERNAL_SHARED, WIRE_INTERNAL_SHARED + 1};
     struct range own = range_of_prefix(mirror_prefix(upstream->keyspace->mirror), end);
     if (own.from.length > 0)
-        begin_scanner(scan, WIRE_SCAN_INTERNAL, (struct range){{shared, 1}, {shared + 1, 1}});
-    begin_scanner(scan, WIRE_SCAN_INTERNAL, own);
-    begin_scanner(scan, 0, own);
+        begin_scanner(scan, true, (struct range){{shared, 1}, {shared + 1, 1}});
+    begin_scanner(scan, true, own);
+    begin_scanner(scan, false, own);
     release_scan(scan);
 }
 
@@ -252,9 +170,9 @@ void scan_begin(struct upstream *upstream, struct scan **handle,
 
 void scan_allow(struct scan *scan, uint32_t more, uint32_t most) {
     scan->allowance = MIN(scan->allowance + more, most);
-    scan->scanners++; // keeps the scan until release_scan()
-    while (scan->allowance > 0 && scan->resting.length > 0)
-        read_page(g_queue_pop_head(&scan->resting));
+    scan->users++;
+    for (uint32_t i = 0; i < scan->count; i++)
+        if (scan->scanners[i].rests) read_page(&scan->scanners[i]);
     release_scan(scan);
 }
 
@@ -262,9 +180,12 @@ void scan_abandon(struct scan **handle) {
     struct scan *scan = g_steal_pointer(handle);
     if (scan == NULL) return;
     scan->handle = NULL;
-    scan->scanners++; // keeps the scan until release_scan()
-    while (scan->resting.length > 0) end_scanner(g_queue_pop_head(&scan->resting), WIRE_OK);
-    for (guint left = scan->fetching.length; left > 0; left--)
-        engine_give_up_call(scan->upstream->engine, g_queue_peek_head(&scan->fetching));
+    scan->users++;
+    for (struct scanner *scanner = scan->scanners; scanner < scan->scanners + scan->count;
+         scanner++) {
+        if (scanner->asks) engine_give_up_task(scanner->task);
+        scan->users -= scanner->rests;
+        scanner->rests = false;
+    }
     release_scan(scan);
 }

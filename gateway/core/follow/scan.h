@@ -2,8 +2,8 @@
 // all internal keys, which are hidden from clients.
 //
 // Each page is read at its own revision, so the result is exact only together with the events since
-// the start. Several scanners read at once: a scanner with many keys before it gives the second
-// half of them to a new one.
+// the start. In return, the nodes keep nothing for a whole load, and no writer or new leader makes
+// it begin again.
 #ifndef CONCLAVE_GATEWAY_SCAN_H
 #define CONCLAVE_GATEWAY_SCAN_H
 
@@ -23,7 +23,7 @@ void scan_begin_internal(struct upstream *upstream, struct bytes head, struct sc
 typedef void scan_key_fn(void *context, const struct record *record, uint64_t min_revision);
 void scan_begin_paced(struct upstream *upstream, struct scan **handle, scan_key_fn *on_key,
                       void (*done)(void *context, enum wire_status_code status), void *context);
-// Allows `more` further pages, or parts of large values. The scan saves up at most `most`.
+// Allows `more` further frames. A page may overdraw them. The scan saves up at most `most`.
 void scan_allow(struct scan *scan, uint32_t more, uint32_t most);
 void scan_abandon(struct scan **handle); // `done` is not called. *handle may be NULL
 

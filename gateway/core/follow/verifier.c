@@ -4,10 +4,10 @@
 #include "logging.h"
 #include "scan.h"
 
-#define REQUEST_NS     (2 * MS_NS) // between two requests to the nodes, on average
-#define BURST_REQUESTS 2000u       // so a small mirror is done at once
-#define RETRY_NS       SECOND_NS
-#define WALK_KEYS      16384u // in one tick
+#define FRAME_NS     (2 * MS_NS) // between two frames from the nodes, on average
+#define BURST_FRAMES 2000u       // so a small mirror is done at once
+#define RETRY_NS     SECOND_NS
+#define WALK_KEYS    16384u // in one tick
 
 enum verifier_phase { IDLE, MUST_SCAN, SCANS, MUST_SYNC, SYNCS, WALKS_KEYS, WALKS_INTERNAL };
 
@@ -64,13 +64,13 @@ static void begin_scan(struct verifier *verifier, uint64_t now_ns) {
     enter(verifier, SCANS);
     verifier->paid_ns = now_ns;
     scan_begin_paced(verifier->keyspace->own, &verifier->scan, on_key, on_end_of_scan, verifier);
-    scan_allow(verifier->scan, BURST_REQUESTS, BURST_REQUESTS);
+    scan_allow(verifier->scan, BURST_FRAMES, BURST_FRAMES);
 }
 
 static void pace_scan(struct verifier *verifier, uint64_t now_ns) {
-    uint64_t requests = (now_ns - verifier->paid_ns) / REQUEST_NS;
-    verifier->paid_ns += requests * REQUEST_NS;
-    scan_allow(verifier->scan, (uint32_t)MIN(requests, BURST_REQUESTS), BURST_REQUESTS);
+    uint64_t frames = (now_ns - verifier->paid_ns) / FRAME_NS;
+    verifier->paid_ns += frames * FRAME_NS;
+    scan_allow(verifier->scan, (uint32_t)MIN(frames, BURST_FRAMES), BURST_FRAMES);
 }
 
 // ---------------------------------------------------------------- the mirror's keys

@@ -74,14 +74,17 @@ static uint64_t put_large(void) {
     return put.result.index;
 }
 
+static uint64_t parts_read(void) {
+    return h->fake.by_op[WIRE_OP_READ_PART] + h->fake.by_op[WIRE_OP_READ_LIST];
+}
+
 static void await_first_part(void) {
-    for (int i = 0; i < 1000 && h->fake.by_op[WIRE_OP_READ_PART] == 0; i++)
-        harness_run(h, h->latency_ns);
+    for (int i = 0; i < 1000 && parts_read() == 0; i++) harness_run(h, h->latency_ns);
 }
 
 static void expect_few_parts(void) {
     harness_run(h, 10 * SECOND);
-    assert_in_range(h->fake.by_op[WIRE_OP_READ_PART], 1, PARTS / 10);
+    assert_in_range(parts_read(), 1, PARTS / 10);
 }
 
 static void an_abandoned_scan_reads_no_further(void **state) {
@@ -91,6 +94,58 @@ static void an_abandoned_scan_reads_no_further(void **state) {
     await_first_part();
     scan_abandon(&scan);
     expect_few_parts();
+}
+
+static struct loaded {
+    int done;
+    uint32_t keys;
+    struct record large, expiring; // without their texts
+} loaded;
+
+static void note_key(void *context, const struct record *record, uint64_t min_revision) {
+    loaded.keys++;
+    *(record->value.length > WIRE_VALUE_MAX ? &loaded.large : &loaded.expiring) = *record;
+}
+
+static void note_end(void *context, enum wire_status_code status) {
+    assert_int_equal(status, WIRE_OK);
+    loaded.done = 1;
+}
+
+static bool refuse_lists(struct fake_cluster *fake, uint32_t node,
+                         const struct wire_request *request, struct wire_reply *reply) {
+    if (request->op == WIRE_OP_LIST) reply->status = WIRE_BAD_REQUEST;
+    return request->op == WIRE_OP_LIST;
+}
+
+static struct loaded scan_all(void) {
+    struct scan *scan;
+    loaded = (struct loaded){};
+    scan_begin_paced(&upstream, &scan, note_key, note_end, NULL);
+    scan_allow(scan, 10 * PARTS, 10 * PARTS);
+    assert_true(harness_until(h, &loaded.done, 10 * SECOND));
+    return loaded;
+}
+
+static void lists_and_the_pages_of_a_lower_level_give_the_same_records(void **state) {
+    const struct conclave_step step = {CONCLAVE_DO_PUT, CONCLAVE_NAMED("t"), .tag = 3,
+                                       .ttl_ms = 90000};
+    struct outcome put = {0};
+    g_autofree struct key_task *memory = g_malloc(engine_task_bytes());
+    (void)put_large();
+    assert_int_equal(engine_transact(h->engine, h->now_ns, &(struct engine_transaction){&step, 1},
+                                     &(struct engine_task){memory, on_put, &put}),
+                     WIRE_OK);
+    assert_true(harness_until(h, &put.told, SECOND));
+    const struct loaded lists = scan_all();
+    h->fake.before = refuse_lists;
+    const struct loaded pages = scan_all();
+    assert_true(lists.keys == 2 && pages.keys == 2);
+    assert_true(lists.large.upload != 0 && lists.large.upload == pages.large.upload);
+    assert_true(lists.large.form == 0 && pages.large.form == 0);
+    assert_true(lists.expiring.lease > 90 * SECOND && lists.expiring.lease == pages.expiring.lease);
+    assert_true(lists.expiring.form == (WIRE_FORM_EXPIRES | 3) &&
+                pages.expiring.form == lists.expiring.form);
 }
 
 static void a_closed_stream_reads_no_further(void **state) {
@@ -169,6 +224,8 @@ static void a_restore_to_a_low_level_closes_the_mirror(void **state) {
 SUITE(mirror_follow) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_abandoned_scan_reads_no_further, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(lists_and_the_pages_of_a_lower_level_give_the_same_records,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_closed_stream_reads_no_further, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_mirror_opens_only_when_the_level_has_risen,
                                         start_syncer, stop_syncer),
