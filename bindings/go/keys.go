@@ -25,8 +25,9 @@ type Written struct {
 // A Listing has keys in the order of their names.
 type Listing struct {
 	Entries []Entry
-	// A long list is read in pages, and this is the revision of the first. A watch with
-	// Start(Revision+1) reports every change that the list lacks.
+	// The keys are the state of this revision. Below feature level 15, a long list is read in
+	// pages, and this is the revision of the first. A watch with Start(Revision+1) reports every
+	// change that the list lacks.
 	Revision uint64
 }
 

@@ -98,7 +98,7 @@ pub(crate) struct Call<'a> {
     pub conditions: &'a [Condition<'a>],
     pub success: &'a [Action<'a>],
     pub failure: &'a [Action<'a>],
-    /// The most keys of all pages of a list. C does not see it.
+    /// The most keys of all pages of a list. C gets that of the first page as `permits`.
     pub limit: Option<usize>,
     pub mistake: Option<Mistake>,
 }

@@ -42,7 +42,8 @@ impl Entry<&[u8]> {
 pub struct Keys {
     /// The keys.
     pub entries: Vec<Entry>,
-    /// The revision of the first page. A long list is not read atomically, but a watch that
+    /// The keys are the state of this revision. Below feature level 15, a long list is read in
+    /// pages, and this is the revision of the first. A watch that
     /// [starts](crate::request::OpenWatch::start) at the next revision reports all that it lacks.
     pub revision: u64,
     /// How many keys the prefix or the rest of the range had at that revision, whatever the limit.

@@ -1,4 +1,4 @@
-//! Lists of keys, which take one call for each page.
+//! Lists of keys. Below feature level 15, they take one call for each page.
 
 use std::convert::identity;
 use std::future::IntoFuture;
@@ -13,8 +13,8 @@ use crate::values::Keys;
 
 request! {
     /// The request of [`Client::keys`](crate::Client::keys) and
-    /// [`Client::scan`](crate::Client::scan). A shared client reads all pages, and a polled one
-    /// reads one page.
+    /// [`Client::scan`](crate::Client::scan). Below feature level 15, a long list has several
+    /// pages. A shared client then reads all of them, and a polled one reads one.
     List
 }
 
@@ -36,6 +36,7 @@ impl List<'_> {
     /// Stops after this number of keys.
     pub fn limit(mut self, limit: usize) -> Self {
         self.call.limit = Some(limit);
+        self.call.permits = u32::try_from(limit.max(1)).unwrap_or(0);
         self
     }
 

@@ -113,7 +113,8 @@ template <class CallbackText> class Operations {
             detail::call_of(CONCLAVE_AGENT_GET, key), std::move(done));
     }
 
-    /// Reads one page of keys. While `more` is true, ask for the page Range::after() its last key.
+    /// Reads keys as they were at one revision. Below feature level 15, that can be only a page.
+    /// While `more` is true, ask for the page Range::after() its last key.
     template <class Done = Blocking>
     Reply<BasicPage<Text<Done>>, Done> page(const Range &range, Done done = {}) {
         return submit<BasicPage<Text<Done>>>(detail::Access::raw(range), std::move(done));
