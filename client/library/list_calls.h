@@ -9,8 +9,8 @@ enum conclave_status handle_start_list(conclave_t *handle, enum wire_listing lis
                                        const struct conclave_list_options *options,
                                        conclave_done_fn done, void *context);
 
-// results.c. These turn the records in result.value into result.places or .leases. They return the
-// memory that the caller frees after the callback. Without memory, they set CONCLAVE_SYSTEM.
+// results.c. These convert the records in result.value to result.places or .leases. They return
+// the memory that the caller frees after the callback. Without memory, they set CONCLAVE_SYSTEM.
 void *results_convert_places(struct conclave_result *result, bool of_elections);
 void *results_convert_leases(struct conclave_result *result);
 

@@ -3,14 +3,14 @@
 // LIST names what to list. Its answer is a wire_list_head, and has the records too if they fit.
 // Otherwise the leader keeps the list as a stream of bytes, and the client reads its numbered
 // *parts* with READ_LIST. The stream has each record once, as it was at the list's revision.
-// Keys come in the order of their names, except those that a writer changes before their turn.
+// Keys come in the order of their names, except those that a writer changes meanwhile.
 //
 // A list exists only in the memory of the node that has begun it. READ_LIST answers COMPACTED if
 // the list is gone, and the client then begins again. That happens in these cases:
 //   - Another node leads, or the node has adopted larger limits or a snapshot.
 //   - The client has asked for nothing for WIRE_LIST_IDLE_MS.
 //   - Roles have changed, and they limit the client.
-//   - Other lists need the memory. The oldest list never gives way, so each list gets its turn.
+//   - Other lists need the memory. The oldest list never gives way, so all finish in the end.
 #ifndef CONCLAVE_WIRE_LISTS_H
 #define CONCLAVE_WIRE_LISTS_H
 

@@ -2,7 +2,7 @@
 //
 // A list walks through the names of keys, or through the slots of claims or leases, as far as its
 // client has asked. It leaves out whatever is newer than its revision. Before an entry first
-// changes a record that the walk has not reached, that record is written out of turn (copy on
+// changes a record that the walk has not reached, that record is written at once (copy on
 // write). So each record is written once, and no writer ever waits for a reader.
 #include "machine/access/access.h"
 #include "machine/apply/list_private.h"
@@ -250,7 +250,7 @@ void list_begin(struct machine *m, struct open_list *list, const struct wire_req
 bool list_copy(struct machine *m, struct open_list *list, uint64_t length) {
     if (!list->is_copying || list->length >= length) return true;
     uint64_t before = list->length;
-    bool lives = (list_table_of(list) == TABLE_KEY ? copy_keys : copy_slots)(m, list, length);
+    bool is_open = (list_table_of(list) == TABLE_KEY ? copy_keys : copy_slots)(m, list, length);
     m->lists.work += (list->length - before) / BYTES_PER_WORK;
-    return lives;
+    return is_open;
 }

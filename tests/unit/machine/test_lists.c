@@ -115,6 +115,7 @@ static struct machine_reply ask_for_part(const struct ask *ask, void *part, uint
     union command command;
     struct machine_reply reply;
     command_build(&command, ask);
+    command.request.head.flags = ask->stamp;
     *bytes = machine_query(lab->machine, lab->time_ns, &command.request, &reply, part);
     return reply;
 }
@@ -153,7 +154,7 @@ static uint32_t sort_records(const uint8_t *bytes, size_t length, const uint8_t 
     return count;
 }
 
-// Returns whether a record has come out of turn.
+// Returns whether a record has come out of order.
 static bool finish(struct reader *reader) {
     static const uint8_t *got[RECORDS_MAX], *expected[RECORDS_MAX];
     while (!reader->is_done) assert_int_equal(read_part(reader), WIRE_OK);
