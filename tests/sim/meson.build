@@ -11,7 +11,7 @@ sim_sources = adversary_sources + files('sim_bft.c', 'sim_runs.c', 'sim_shrink.c
   'scenario.c', 'scenario_world.c', 'scenario_caller.c', 'scenario_raft.c', 'scenario_links.c', 'scenario_access.c',
   'scenario_revocation.c', 'scenario_operator.c', 'scenario_keys.c', 'scenario_deferral.c', 'scenario_loss.c', 'scenario_write_budget.c',
   'scenario_snapshot.c', 'scenario_wal.c', 'scenario_disks.c', 'scenario_set_back.c', 'scenario_lock.c', 'scenario_service.c', 'scenario_engine.c', 'scenario_program.c', 'scenario_recovery.c',
-  'scenario_watch.c', 'sim_idle.c', 'sim_notices.c',
+  'scenario_watch.c', 'scenario_lists.c', 'sim_idle.c', 'sim_notices.c',
   'scenario_handover.c', 'scenario_ranks.c', 'scenario_members.c', '../disk/durable_names.c')
 sim_wraps = adversary_wraps + ',--wrap=agree_take,--wrap=machine_apply,--wrap=machine_resume,--wrap=machine_query,--wrap=machine_apply_packed,--wrap=machine_snapshot_begin,--wrap=snapshot_take_begin,--wrap=snapshot_submit,--wrap=wire_request_is_of,--wrap=gate_seal,--wrap=gate_receive,--wrap=gate_admits_plain,--wrap=task_take_numbers,--wrap=service_propose_level,--wrap=service_on_notice'
 sim = executable('sim', 'main.c', sim_sources, link_args: sim_wraps,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define ADDRESS 0x0a000201u
+#define PORT    999u
 
 static void on_taken(void *context, uint8_t space, const char *name, uint32_t name_length,
                      uint64_t token, enum wire_status_code reason) {
@@ -15,10 +16,11 @@ static void on_notice(void *context, const struct engine_user *user, uint64_t ho
     ((struct program *)context)->wanted += reason == WIRE_WANTED;
 }
 
-void program_open_for(struct program *e, struct scenario *s, uint32_t operations) {
+static void open_program(struct program *e, struct scenario *s, uint32_t operations,
+                         uint16_t port) {
     struct engine_options options = {.endpoint_count = s->sim->node_count,
                                      .seed = 1,
-                                     .nonce = 1,
+                                     .nonce = port == PORT ? 1 : port,
                                      .timeout_ns = PROGRAM_TIMEOUT_MS * SIM_MS,
                                      .operations = operations,
                                      .leases = 2,
@@ -26,15 +28,25 @@ void program_open_for(struct program *e, struct scenario *s, uint32_t operations
                                      .watches = 1,
                                      .taken = on_taken,
                                      .tell_user = on_notice,
-                                     .context = e};
+                                     .context = e,
+                                     .allocate = malloc,
+                                     .release = free};
     for (uint32_t i = 0; i < s->sim->node_count; i++)
         options.endpoints[i] = s->sim->machines[i].endpoint;
     size_t bytes = (engine_bytes(&options) + 63u) & ~(size_t)63u;
     void *memory = aligned_alloc(64, bytes);
     memset(memory, 0, bytes);
-    *e = (struct program){.scenario = s, .endpoint = wire_endpoint_encode(ADDRESS, 999)};
+    *e = (struct program){.scenario = s, .endpoint = wire_endpoint_encode(ADDRESS, port)};
     e->engine = engine_create(memory, &options, s->sim->now_ns);
     sim_net_port(s->sim->net, e->endpoint, SIM_ACTORS);
+}
+
+void program_open_for(struct program *e, struct scenario *s, uint32_t operations) {
+    open_program(e, s, operations, PORT);
+}
+
+void program_open_at(struct program *e, struct scenario *s, uint16_t port) {
+    open_program(e, s, 64, port);
 }
 
 void program_open(struct program *e, struct scenario *s) {
@@ -117,6 +129,10 @@ void program_answered(void *program, const struct engine_result *result) {
     e->result = *result;
     e->result_ns = e->scenario->sim->now_ns;
     e->results++;
+}
+
+void program_task_done(void *program, struct conclave_result *result, uint16_t detail) {
+    program_answered(program, &(struct engine_result){.status = (uint16_t)result->status});
 }
 
 uint64_t program_finish(struct program *e, uint16_t started) {

@@ -28,11 +28,13 @@ struct program {
 
 void program_open(struct program *e, struct scenario *s);
 void program_open_for(struct program *e, struct scenario *s, uint32_t operations);
-uint64_t program_open_with_lease(struct program *e, struct scenario *s); // of a minute
-void program_step(struct program *e);                                    // also of the nodes
+void program_open_at(struct program *e, struct scenario *s, uint16_t port); // beside another one
+uint64_t program_open_with_lease(struct program *e, struct scenario *s);    // of a minute
+void program_step(struct program *e);                                       // also of the nodes
 void program_run(struct program *e, uint32_t ms);
 void program_deliver_kept(struct program *e);
 void program_answered(void *program, const struct engine_result *result);
+void program_task_done(void *program, struct conclave_result *result, uint16_t detail);
 // Runs until the operation that has just begun with this status has succeeded. Returns the
 // microseconds.
 uint64_t program_finish(struct program *e, uint16_t started);

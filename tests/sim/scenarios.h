@@ -82,6 +82,17 @@ void play_new_credentials_go_unused(struct scenario *s);
     {"denial-between-steps", "the ledger sees a node that lags", play_denial_between_steps}, \
     {"new-credentials-go-unused", "a simulated client repeats its denied requests as soon as it has new credentials", play_new_credentials_go_unused}
 
+// scenario_lists.c
+void play_list_takes_few_round_trips(struct scenario *s);
+void play_large_value_takes_few_round_trips(struct scenario *s);
+void play_list_outlasts_writers_and_losses(struct scenario *s);
+void play_many_frames_need_a_proof(struct scenario *s);
+#define SCENARIOS_LISTS \
+    {"list-takes-many-round-trips", "a list of 1,000 keys takes 4 round trips", play_list_takes_few_round_trips}, \
+    {"value-takes-many-round-trips", "a large value comes in answers of many frames", play_large_value_takes_few_round_trips}, \
+    {"list-mixes-transactions", "a list is one revision, whatever is written or lost meanwhile", play_list_outlasts_writers_and_losses}, \
+    {"list-floods-forged-address", "an address without a proof gets one frame for a request", play_many_frames_need_a_proof}
+
 // scenario_watch.c
 void play_others_end_idle_watch(struct scenario *s);
 void play_notice_to_old_channel(struct scenario *s);

@@ -110,13 +110,14 @@ struct sim_event {
 
 struct sim_options {
     uint64_t seed;
-    uint64_t faulty_ns;                  // simulated time with faults
-    uint64_t calm_ns;                    // then without faults: progress is required
-    sim_fault_set without;               // faults that are switched off
-    sim_fault_set with;                  // faults that strike at their highest rate
-    uint32_t nodes;                      // 0: drawn from the seed
-    uint32_t clients;                    // 0: drawn from the seed
-    uint32_t more_keys;                  // than the few that the tables usually have room for
+    uint64_t faulty_ns;    // simulated time with faults
+    uint64_t calm_ns;      // then without faults: progress is required
+    sim_fault_set without; // faults that are switched off
+    sim_fault_set with;    // faults that strike at their highest rate
+    uint32_t nodes;        // 0: drawn from the seed
+    uint32_t clients;      // 0: drawn from the seed
+    uint32_t more_keys;    // than the few that the tables usually have room for
+    uint32_t more_pieces;
     uint32_t write_budget;               // the nodes' setting. 0: the seed decides
     uint32_t slice_work;                 // the nodes' option, unless the seed decides
     uint32_t work_ns;                    // the time of a unit of work, in the same way

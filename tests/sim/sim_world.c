@@ -73,7 +73,7 @@ static struct node_options draw_options(struct sim *sim, struct sim_machine *mac
                    .locks = 256,
                    .claims = 512,
                    .keys = 64 + sim->options.more_keys,
-                   .pieces = 8192},
+                   .pieces = 8192 + sim->options.more_pieces},
         .history_bytes = JOURNAL_BYTES_MIN,
         .watches = 64,
         .memory = sim->memory,
