@@ -65,6 +65,7 @@ static void record_request(struct recorder *recorder, uint8_t client, uint64_t n
     if (observer->context != NULL) observer->sent(observer->context, client, request);
     if (wire_op_is_local(request->op)) return;
     if (request->op == WIRE_OP_LIST || request->op == WIRE_OP_READ_LIST) return; // see sim_told.c
+    if (request->op == WIRE_OP_PLACES) return; // the model does not know where a page ends
     if (recorder->clients[client].changes_only && !wire_op_is_logged(request->op)) return;
     if (wire_op_watches(request->op)) {
         note_question(history, client, request);
