@@ -19,7 +19,7 @@ def names_in(listing):
     return [entry.key.decode() for entry in listing.entries]
 
 
-@case(not_for=("python",))
+@case()
 def a_lone_caller_receives_its_own_answer(scene):
     client = scene.client(scene.own_driver())
     threads = Path(f"/proc/{client.driver.process.pid}/task")

@@ -17,6 +17,7 @@ if [ "${1:-}" = --from ]; then
     ended+='|the_page_names_all_methods_and_exceptions' # that manual cannot name later methods
     ended+='|eventlet'                                  # it permits no warning, and eventlet now prints one by itself
     ended+='|a_lock_stays_held_while_python_holds_the_gil' # it expects that no lease outlasts its lock
+    ended+='|a_watch_begins_with_the_present_keys'         # it expects a list that mixes two revisions
     # These patch inner parts of the package that the agent has replaced. The present tests have them too.
     ended+='|a_cancelled_task|wait_for|keyboard_interrupt|the_time_limit_of_the_package|.*_only_when_the_library_knows'
     ended+='|the_end_of_a_block_asks_the_library|a_token_as_lease_is_a_fence'

@@ -354,10 +354,9 @@ class Keys(WithClient):
             events = c.watch("{now}/", prefix=True, present=True)
         one, none = c.watch("{now}/a", present=True), c.watch("{now}/", present=True)
         c.delete("{now}/a")
-        seen = [(event.what, event.name[6:], event.version) for _, event in zip(range(5), events)]
-        self.assertEqual(
-            seen, [("put", "a", 1), ("put", "ab", 1), ("put", "c", 1), ("put", "b", 2), ("deleted", "a", 1)]
-        )
+        seen = [(event.what, event.name[6:], event.version) for _, event in zip(range(6), events)]
+        present = [("put", name, 1) for name in ("a", "ab", "b", "c")]
+        self.assertEqual(seen, [*present, ("put", "b", 2), ("deleted", "a", 1)])
         self.assertEqual([next(one).what, next(one).what, none.next(0.05)], ["put", "deleted", None])
         self.assertRaises(conclave.InvalidArgument, c.watch, "a", present=True, space="lock")
 

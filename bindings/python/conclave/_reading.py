@@ -76,8 +76,7 @@ async def _page(link: Link, group: int, query: Query, after: bytes, most: int) -
     flags = (_native.NO_VALUES if query.names_only else 0) | (0 if query.end is None else _native.RANGE)
     ask = functools.partial(link.request, reads=True, flags=flags, permits=most)
     if query.of_decisions:
-        page = await ask(_native.DECISIONS, group, query.name, after)
-        return page._replace(more=0 < len(page.items) < page.total)
+        return await ask(_native.DECISIONS, group, query.name, after)
     return await ask(_native.LIST, group, query.name, query.end or b"", after=after, after_length=len(after))
 
 
@@ -110,7 +109,7 @@ async def _list(link: Link, query: Query) -> Keys:
 async def keys(
     link: Link, prefix: Name = "", *, after: Name = "", limit: int | None = None, names_only: bool = False
 ) -> Keys:
-    """Reads the keys with a prefix, sorted by name. A long list is not read atomically: see Keys.revision."""
+    """Reads the keys with a prefix, sorted by name. Those of one group are the state of one revision."""
     start, last = encode_name(prefix, "prefix", 0), encode_name(after, "name", 0)
     return await _list(link, Query(start, None, last, limit, bool(names_only)))
 
