@@ -18,16 +18,22 @@
 
 // The `mode` of LIST. Its `name` is a prefix unless this says otherwise.
 enum wire_listing : uint8_t {
-    WIRE_LISTING_LOCKS = WIRE_SPACE_LOCK,         // wire_place[], in no order
-    WIRE_LISTING_ELECTIONS = WIRE_SPACE_ELECTION, // the same
+    WIRE_LISTING_LOCKS = 0,     // wire_place[], in no order
+    WIRE_LISTING_ELECTIONS = 1, // the same
     // These four have wire_key[] as SCAN does. But a large value follows its key, padded to 8.
-    WIRE_LISTING_KEYS = WIRE_SPACE_KEY,           // value: leave out the keys up to this name
-    WIRE_LISTING_DECISIONS = WIRE_SPACE_DECISION, // the same
-    WIRE_LISTING_RANGE,                           // from `name` up to `value`, as in SCAN
-    WIRE_LISTING_INTERNAL = WIRE_SPACE_INTERNAL,  // the same
-    WIRE_LISTING_LEASES,                          // wire_lease[], in no order. It has no name
+    WIRE_LISTING_KEYS = 2,      // value: leave out the keys up to this name
+    WIRE_LISTING_DECISIONS = 3, // the same
+    WIRE_LISTING_RANGE,         // from `name` up to `value`, as in SCAN
+    WIRE_LISTING_INTERNAL = 5,  // the same
+    WIRE_LISTING_LEASES,        // wire_lease[], in no order. It has no name
     WIRE_LISTINGS
 };
+static_assert(WIRE_LISTING_LOCKS == (int)WIRE_SPACE_LOCK &&
+                  WIRE_LISTING_ELECTIONS == (int)WIRE_SPACE_ELECTION &&
+                  WIRE_LISTING_KEYS == (int)WIRE_SPACE_KEY &&
+                  WIRE_LISTING_DECISIONS == (int)WIRE_SPACE_DECISION &&
+                  WIRE_LISTING_INTERNAL == (int)WIRE_SPACE_INTERNAL,
+              "a listing of one space has its number");
 
 static inline bool wire_listing_has_keys(uint8_t listing) {
     return listing >= WIRE_LISTING_KEYS && listing <= WIRE_LISTING_INTERNAL;
