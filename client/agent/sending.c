@@ -111,7 +111,7 @@ send_list(struct agent_item *item, const struct conclave_agent_call *call, concl
         .name_length = call->name.length,
         .after = call->after.data,
         .after_length = call->after.length,
-        .max = item->agent->is_extended ? call->permits : 0,
+        .max = call->permits,
         .flags = call->flags & CONCLAVE_AGENT_NO_VALUES ? CONCLAVE_READ_NO_VALUES : 0,
     };
     if (call->flags & CONCLAVE_AGENT_RANGE) {

@@ -106,7 +106,7 @@ enum conclave_agent_operation {
     CONCLAVE_AGENT_LEADER = 7,     // name: token, lease, value (conclave_leader)
     CONCLAVE_AGENT_CHECK = 8,      // name, token [ELECTION] (conclave_lock_check)
     CONCLAVE_AGENT_GET = 9,        // name: entries[0] (conclave_key_get)
-    // One page. [name (a prefix), or RANGE with name and value; after, NO_VALUES]:
+    // [name (a prefix), or RANGE with name and value; after, permits (most keys), NO_VALUES]:
     // entries, listed, more, count, index (conclave_keys_list)
     CONCLAVE_AGENT_LIST = 10,
     // name [value, item (a fence), IF_REVISION with revision or IF_VERSION with version (0: only a
