@@ -8,7 +8,7 @@
 #include "private.h"
 #include "task.h"
 
-#define WINDOW_FIRST 32u
+#define FRAMES_FIRST 32u
 #define WINDOW_MIN   2u
 #define SPAN         WIRE_LIST_PARTS_AHEAD // parts from the first missing one on
 #define RECENT_RUNS  4u
@@ -95,7 +95,8 @@ static bool fetch_next_request(struct transfer *transfer, struct engine_call *ca
 // ---------------------------------------------------------------- frames
 
 // Pages that are never touched cost nothing, so it grows in large steps.
-static bool make_room(struct list_bytes *list, const struct engine_options *options, size_t bytes) {
+static bool extend_list(struct list_bytes *list, const struct engine_options *options,
+                        size_t bytes) {
     if (bytes < list->capacity) return true;
     size_t capacity = max_u64(bytes + 1, list->capacity * (bytes < 64u << 20 ? 4 : 2));
     char *larger = options->allocate(capacity);
@@ -116,16 +117,16 @@ static enum wire_status_code store_list_part(struct fetch *fetch, uint32_t part,
     if (length < WIRE_LIST_PART_BYTES) fetch->parts = min_u32(fetch->parts, part + 1);
     if (length == 0) return WIRE_OK;
     size_t needed = fetch->parts < PARTS_MAX ? (size_t)fetch->parts * WIRE_LIST_PART_BYTES : 0;
-    if (!make_room(list, &fetch->transfer.transfers->requests->options,
-                   max_u64(needed, offset + length)))
+    if (!extend_list(list, &fetch->transfer.transfers->requests->options,
+                     max_u64(needed, offset + length)))
         return ENGINE_SYSTEM;
     memcpy(list->bytes + offset, bytes, length);
     list->length = max_u64(list->length, offset + length);
     return WIRE_OK;
 }
 
-static enum wire_status_code store_part(struct fetch *fetch, uint32_t part, const void *bytes,
-                                        uint32_t length) {
+static enum wire_status_code keep_part(struct fetch *fetch, uint32_t part, const void *bytes,
+                                       uint32_t length) {
     if (fetch->list) return store_list_part(fetch, part, bytes, length);
     uint32_t offset = part * WIRE_VALUE_MAX;
     if (length != min_u32(WIRE_VALUE_MAX, fetch->length - offset)) return WIRE_MISMATCH;
@@ -145,10 +146,10 @@ static void take_frame(struct fetch *fetch, uint64_t part, const struct engine_r
     fetch->states[part % SPAN] = PART_RECEIVED;
     fetch->failure = frame->detail & WIRE_PART_FREED
                          ? WIRE_COMPACTED
-                         : store_part(fetch, (uint32_t)part, frame->value, frame->value_length);
+                         : keep_part(fetch, (uint32_t)part, frame->value, frame->value_length);
 }
 
-static struct engine_result frame_of(const struct wire_reply *reply) {
+static struct engine_result result_of_frame(const struct wire_reply *reply) {
     return (struct engine_result){.value_length = reply->value_length,
                                   .detail = reply->detail,
                                   .proof = reply->proof,
@@ -158,7 +159,7 @@ static struct engine_result frame_of(const struct wire_reply *reply) {
 void fetch_take_frame(struct engine_request *request, const struct wire_reply *reply) {
     const struct engine_slot *slot = request->context;
     struct fetch *fetch = OBJECT_OF(slot->link.list, fetch, transfer.slots);
-    const struct engine_result frame = frame_of(reply);
+    const struct engine_result frame = result_of_frame(reply);
     if (reply->detail & WIRE_PART_MORE)
         take_frame(fetch, reply->part, &frame);
     else if (slot->label % WIRE_PART_FRAMES_MAX != 0)
@@ -175,7 +176,7 @@ static bool has_asked(const struct fetch *fetch, const struct wire_reply *reply)
 // with an answer, so one part stays missing if no request is open.
 static void take_overtaken(struct fetch *fetch, const struct wire_reply *reply) {
     enum part_state *state = &fetch->states[reply->part % SPAN];
-    const struct engine_result frame = frame_of(reply);
+    const struct engine_result frame = result_of_frame(reply);
     if (reply->part - fetch->first_missing >= SPAN || reply->part >= fetch->parts ||
         *state == PART_RECEIVED)
         return;
@@ -238,7 +239,7 @@ static struct fetch *create(struct engine_transfers *transfers, const struct tra
     struct fetch *fetch = transfer_create(transfers, kind, sizeof *fetch, order);
     if (!fetch) return NULL;
     fetch->id = id;
-    fetch->window = WINDOW_FIRST;
+    fetch->window = FRAMES_FIRST;
     return fetch;
 }
 

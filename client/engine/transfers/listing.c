@@ -186,7 +186,7 @@ static void report_keys(struct key_task *task, struct list_bytes *list, struct c
     task_finish(task, WIRE_OK);
 }
 
-static void take_keys(struct key_task *task, struct list_bytes *list) {
+static void take_listed_keys(struct key_task *task, struct list_bytes *list) {
     struct conclave_entry few[CONCLAVE_LIST_MAX], *keys = few;
     struct entry_form few_forms[CONCLAVE_LIST_MAX], *forms = few_forms;
     bool has_forms = task->listing.for_mirror;
@@ -209,7 +209,7 @@ static void take_keys(struct key_task *task, struct list_bytes *list) {
 
 static void on_head(void *context, const struct engine_result *answer);
 
-static enum wire_status_code ask_for_list(struct key_task *task) {
+static enum wire_status_code request_list(struct key_task *task) {
     const struct conclave_list_options *options = &task->listing.options;
     const struct engine_call call = {
         .op = WIRE_OP_LIST,
@@ -230,7 +230,7 @@ static void take_list(struct key_task *task, struct list_bytes list) {
     task->result.count = head->total;
     task->result.more = head->more != 0;
     if (wire_listing_has_keys(task->listing.kind))
-        take_keys(task, &list);
+        take_listed_keys(task, &list);
     else
         finish_with_records(task, list.bytes, list.length);
 }
@@ -246,7 +246,7 @@ static void begin_again(struct key_task *task, size_t reached) {
         listing->deadline_ns = time_add(requests->now_ns, requests->options.timeout_ns);
     }
     task->deadline_ns = listing->deadline_ns;
-    enum wire_status_code status = ask_for_list(task);
+    enum wire_status_code status = request_list(task);
     go_on(task, status == ENGINE_TIMEOUT ? WIRE_BUSY : status);
 }
 
@@ -319,5 +319,5 @@ enum wire_status_code listing_start(struct key_task *task, struct task_listing l
     if (options->end) copy->end = scratch_copy(&task->scratch, options->end, options->end_length);
     bool is_further_page =
         options->after_length > 0 && task->transfers->requests->now_ns < *listing.pages_until_ns;
-    return is_further_page ? ask_for_page(task) : ask_for_list(task);
+    return is_further_page ? ask_for_page(task) : request_list(task);
 }
