@@ -14,7 +14,8 @@ OUT_OF_LINE static uint64_t retry_time_ns(struct engine_requests *requests,
     round_trip_forget_old(requests, target);
     uint64_t ns =
         requests_backoff(requests, round_trip_timeout_ns(requests), RETRY_NS_MAX, attempts);
-    uint64_t backoff_ns = requests->endpoints[target].backoff_ns;
+    // A request that is redirected searches for a way, and must not linger at each dead node.
+    uint64_t backoff_ns = request->redirects == 0 ? requests->endpoints[target].backoff_ns : 0;
     // A renewal must get several tries while its lease lasts.
     if (backoff_ns > ns && request_renews(request) && request->deadline_ns > requests->now_ns)
         backoff_ns = min_u64(backoff_ns, (request->deadline_ns - requests->now_ns) / 4);
