@@ -96,10 +96,21 @@ static void note_sender(struct task *task, const struct sim_machine *machine) {
     task->loss.senders[at] = (struct loss_sender){sim->now_ns, *answer};
 }
 
+// One entry can grant several locks to the same lease, and a notice does not name its lock.
+static bool shares_token(const struct task *task) {
+    const struct client *client = task->client;
+    for (const struct task *other = client->tasks; other < client->tasks + client->task_count;
+         other++)
+        if (other != task && other->token == task->token && other->lease == task->lease &&
+            other->name != task->name)
+            return true;
+    return false;
+}
+
 // A grant of several locks needs further requests to find out which one is lost.
 static bool is_about(const struct task *task, const struct machine_notice *notice) {
     return task->stage == STAGE_HOLDING && task->more_count == 0 && !task->has_upgraded &&
-           task->token == notice->token && task->lease->id == notice->lease;
+           task->token == notice->token && task->lease->id == notice->lease && !shares_token(task);
 }
 
 // NOLINTBEGIN(bugprone-reserved-identifier)
