@@ -125,8 +125,11 @@ static void a_false_checkpoint_is_not_loaded(void **state) {
     assert_true(seen.bft[BFT_COUNT_LIES + BFT_LIE_CHECKPOINT] > 0);
 }
 
-static void damage_state(void) {
-    if (is_about_ms(500)) session_at(node_machine(sim->machines[0].node), 1)->nonce = 2;
+static void damage_state(void) { // once: the repair can take less than this moment
+    static bool is_done;
+    if (is_done || !is_about_ms(500)) return;
+    session_at(node_machine(sim->machines[0].node), 1)->nonce = 2;
+    is_done = true;
 }
 
 static void a_damaged_state_is_repaired(void **state) {
