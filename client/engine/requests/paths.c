@@ -68,7 +68,7 @@ static bool send_probe(struct engine_requests *requests, struct engine_datagram 
     if (is_long && path_begin_round(&endpoint->path))
         requests_count(requests, ENGINE_COUNT_PATHS_NARROW);
     if (!is_long)
-        paths->due_ns = requests->now_ns + round_trip_patience_ns(requests, paths->endpoint);
+        paths->due_ns = requests->now_ns + round_trip_routine_ns(requests, paths->endpoint);
     paths->probes--;
     struct wire_writer writer;
     send_begin_frame(requests, &writer, 0);

@@ -194,7 +194,7 @@ void round_trip_back_off(struct engine_requests *requests, const struct engine_r
 void round_trip_forget_old(struct engine_requests *requests, uint32_t endpoint);
 void round_trip_note_stale(struct engine_requests *requests, const struct wire_reply *reply);
 // The timeout for messages that can wait. What delays the leader often delays all nodes.
-uint64_t round_trip_patience_ns(const struct engine_requests *requests, uint32_t endpoint);
+uint64_t round_trip_routine_ns(const struct engine_requests *requests, uint32_t endpoint);
 // Few round trips take longer than this. At least one round trip must have been measured.
 static inline uint64_t round_trip_longest_ns(const struct engine_requests *requests) {
     // Replies that arrive together have taken equally long, which hides the variation.

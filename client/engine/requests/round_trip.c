@@ -92,7 +92,7 @@ uint64_t round_trip_timeout_ns(const struct engine_requests *requests) {
     return ns < RETRY_NS_MAX ? ns : RETRY_NS_MAX;
 }
 
-uint64_t round_trip_patience_ns(const struct engine_requests *requests, uint32_t endpoint) {
+uint64_t round_trip_routine_ns(const struct engine_requests *requests, uint32_t endpoint) {
     uint64_t ns =
         max_u64(round_trip_timeout_ns(requests), requests->endpoints[endpoint].backoff_ns);
     if (requests->leader_confirmed == ROUTE_MAX) return ns;

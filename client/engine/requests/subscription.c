@@ -104,7 +104,7 @@ static void subscribe(struct engine_requests *requests, struct engine_datagram *
                       uint32_t index) {
     struct engine_endpoint *endpoint = &requests->endpoints[index];
     if (endpoint->subscribe_tries == TRIES_MAX) set_generation(requests, index, 0);
-    uint64_t timeout_ns = round_trip_patience_ns(requests, index);
+    uint64_t timeout_ns = round_trip_routine_ns(requests, index);
     endpoint->subscribe_ns =
         requests->now_ns + requests_backoff(requests, timeout_ns, renewal_ns(requests, index),
                                             endpoint->subscribe_tries++);
