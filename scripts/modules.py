@@ -151,7 +151,7 @@ MODULES: dict[str, tuple[str, str]] = {
     "client/engine/watches": ("watches.h", "protocol/wire client/engine/requests"),
     "client/engine/transfers": ("task.h transfers.h", "protocol/wire client/engine/common client/engine/requests"),
     "client/engine": ("engine.h backup_download.h", "client/engine/common client/engine/locks client/engine/watches "
-                                  "client/engine/transfers"),
+                                  "client/engine/transfers protocol/wire"),
     "client/announce": ("announce.h", ""),
     "client/library": ("blocking.h gateway_api.h handle.h result_copy.h sized.h transport.h",
                        f"{PUBLIC} protocol/wire protocol/names client/engine client/engine/common client/announce "
