@@ -520,8 +520,9 @@ bool background_receive(struct background *background, uint64_t wait_ns) {
     handle_process_ring(background->ring);
     if (background->waiters > 0) background->waiters--; // a child process begins with none
     receiver->is_in_round = false;
+    bool serves_others = background->woken.first != NULL; // which is the job of the ring's thread
     announce_progress(background);
-    if (max_u64(now_ns, background->ring->processed_ns) >= receiver->end_ns)
+    if (serves_others || max_u64(now_ns, background->ring->processed_ns) >= receiver->end_ns)
         background_end_receiving(background);
     return uninterrupted;
 }

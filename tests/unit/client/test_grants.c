@@ -327,6 +327,7 @@ static void a_waiting_thread_sleeps_through_the_calls_of_others(void **state) {
     ok(live_lock(other, "a", other_lease, 0, &grant));
     ok(conclave_time(c, &began_ms));
     assert_int_equal(pthread_create(&thread, NULL, wait_for_lock, &switches), 0);
+    usleep(10000); // so that it is the receiver, if the machine is not busy
     for (int i = 0; i < 500; i++) ok(conclave_time(c, &ended_ms));
     ok(conclave_grant_release(&grant));
     pthread_join(thread, NULL);
