@@ -61,8 +61,6 @@ struct handshake_client {
         uint16_t meant; // the only node id that may answer
     } node;
     const struct handshake_user *user; // for whom the ticket is. NULL: for the owner of the file
-    // From handshake_check_credentials(), or NULL. Saves the next handshake from parsing that text.
-    struct handshake_talk *parsed;
 
     uint64_t id; // 0: no handshake has begun
     // With `talk`: when to repeat the step, and when the handshake last advanced.
@@ -77,10 +75,8 @@ struct handshake_client {
 
 struct voter_list;
 // Checks that a credentials file is usable, and copies its list of voters unless `voters` is NULL.
-// Unless it lists voters, a process parses the same text only once for this check. Then the result
-// goes to client->parsed, if there is a client. The caller must end with handshake_abandon().
-bool handshake_check_credentials(const char *path, struct voter_list *voters,
-                                 struct handshake_client *client, char error[256]);
+// Unless it lists voters, a process parses the same text only once for this check.
+bool handshake_check_credentials(const char *path, struct voter_list *voters, char error[256]);
 // Begins a handshake with `node`, or repeats the last step of the running handshake if that is due.
 // A handshake whose first step has no answer moves to `node`.
 void handshake_pursue(struct handshake_client *client, uint64_t now_ns, uint64_t node);
@@ -109,7 +105,7 @@ struct handshake_end { // wipe it after use
 // Handles a COOKIE or a TLS_ANSWER. Fills in `end` unless the handshake goes on.
 enum handshake_result handshake_receive(struct handshake_client *client, uint64_t now_ns,
                                         uint64_t from, const void *data, struct handshake_end *end);
-void handshake_abandon(struct handshake_client *client); // ends it silently, and frees `parsed`
+void handshake_abandon(struct handshake_client *client); // ends a running handshake, silently
 
 // ---------------------------------------------------------------- the node
 

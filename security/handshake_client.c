@@ -112,70 +112,43 @@ static enum tls_caller caller_of(const struct handshake_client *client) {
                                                                                      : TLS_CLIENT;
 }
 
-static void free_talk(struct handshake_talk *talk) {
-    if (talk == NULL) return;
-    tls_end(&talk->tls);
-    openssl.SSL_CTX_free(talk->context);
-    key_file_close(&talk->file);
-    undumped_free(talk, sizeof *talk);
-}
-
-// Is the text in the file known to be usable now? *digest is then that of the text.
-static bool is_known_usable(const char *path, struct credentials_digest *digest) {
+static bool is_known_usable(const char *path) {
+    struct credentials_digest digest;
     struct summary summary;
-    return credentials_digest_read(path, digest) &&
-           credentials_cache_get_summary(digest, &summary) &&
+    return credentials_digest_read(path, &digest) &&
+           credentials_cache_get_summary(&digest, &summary) &&
            summary.expires_s > (uint64_t)time(NULL);
 }
 
-bool handshake_check_credentials(const char *path, struct voter_list *voters,
-                                 struct handshake_client *client, char error[256]) {
-    struct credentials_digest digest;
+bool handshake_check_credentials(const char *path, struct voter_list *voters, char error[256]) {
+    struct key_file file;
     struct summary summary;
     if (voters != NULL) *voters = (struct voter_list){0};
-    if (is_known_usable(path, &digest)) return true;
-    struct handshake_talk *talk = undumped_alloc(sizeof *talk);
-    if (talk == NULL) {
-        snprintf(error, 256, "not enough memory to read a key file");
-        return false;
-    }
-    if ((talk->context = open_credentials(&talk->file, path, NULL, error)) == NULL) {
-        undumped_free(talk, sizeof *talk);
-        return false;
-    }
-    if (voters != NULL) *voters = talk->file.voters;
-    bool is_cached = talk->file.voters.count == 0 && summary_of_file(&talk->file, &summary) == NULL;
-    if (is_cached) credentials_cache_put_summary(&talk->file.digest, &summary);
+    if (is_known_usable(path)) return true;
+    SSL_CTX *context = open_credentials(&file, path, NULL, error);
+    if (context == NULL) return false;
+    openssl.SSL_CTX_free(context);
+    if (voters != NULL) *voters = file.voters;
+    if (file.voters.count == 0 && summary_of_file(&file, &summary) == NULL)
+        credentials_cache_put_summary(&file.digest, &summary);
     openssl.ERR_clear_error();
-    undumped_wipe_traces();
-    if (is_cached && client != NULL)
-        client->parsed = talk;
-    else
-        free_talk(talk);
+    key_file_close(&file);
     return true;
-}
-
-// NULL: the file must be parsed again.
-static struct handshake_talk *take_parsed(struct handshake_client *client) {
-    struct handshake_talk *talk = client->parsed;
-    struct credentials_digest digest;
-    client->parsed = NULL;
-    if (talk != NULL && is_known_usable(client->path, &digest) &&
-        memcmp(&digest, &talk->file.digest, sizeof digest) == 0)
-        return talk;
-    free_talk(talk);
-    return NULL;
 }
 
 // ---------------------------------------------------------------- sending
 
 void handshake_abandon(struct handshake_client *client) {
-    free_talk(client->talk);
-    free_talk(client->parsed);
-    client->talk = client->parsed = NULL;
+    struct handshake_talk *talk = client->talk;
     client->id = 0;
+    client->talk = NULL;
     client->first_steps = 0;
     client->answered = client->knocked = false;
+    if (talk == NULL) return;
+    tls_end(&talk->tls);
+    openssl.SSL_CTX_free(talk->context);
+    key_file_close(&talk->file);
+    undumped_free(talk, sizeof *talk);
 }
 
 // With jitter, because clients that have begun together must not return together. Nodes are few.
@@ -234,13 +207,12 @@ static bool begin_talk(struct handshake_client *client, const struct sealed_cook
              end->uncertified ? "it has no certificate, or runs an older release"
                               : "not enough memory for a handshake");
     end->fault = end->uncertified ? HANDSHAKE_FAULT_OF_NODE : HANDSHAKE_FAULT_OF_FILE;
-    if (end->uncertified) return false;
-    struct handshake_talk *talk = client->talk =
-        take_parsed(client) ?: undumped_alloc(sizeof *talk);
-    if (talk == NULL) return false;
-    if (!as_node && talk->context == NULL)
-        talk->context = open_credentials(&talk->file, client->path, client->user, end->error);
-    if (!as_node && talk->context == NULL) return false;
+    if (end->uncertified || (client->talk = undumped_alloc(sizeof *client->talk)) == NULL)
+        return false;
+    struct handshake_talk *talk = client->talk;
+    if (!as_node && (talk->context = open_credentials(&talk->file, client->path, client->user,
+                                                      end->error)) == NULL)
+        return false;
     if (!tls_begin(&talk->tls, as_node ? client->node.tls : talk->context, false, talk))
         return false;
     if (as_node) openssl.SSL_set_verify(talk->tls.ssl, SSL_VERIFY_PEER, tls_verify);

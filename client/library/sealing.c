@@ -207,32 +207,27 @@ enum conclave_status sealing_open(struct sealing **result, struct transport *tra
                                   bool accepts_open, struct voter_list *voters,
                                   char error[CONCLAVE_ERROR_BYTES]) {
     char reason[256] = "not enough memory for the keys of a handle";
-    struct handshake_client checked = {0};
-    if (user == NULL && !handshake_check_credentials(credentials, voters, &checked, reason))
+    if (user == NULL && !handshake_check_credentials(credentials, voters, reason))
         return sealing_refuse(error, reason, EINVAL);
     const struct sealing_scheme *scheme =
         voters->count != 0 ? &sealing_with_node_tickets : &sealing_with_tickets;
     struct sealing *sealing =
         mmap(NULL, scheme->bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (sealing == MAP_FAILED) {
-        handshake_abandon(&checked);
-        return sealing_refuse(error, reason, ENOMEM);
-    }
+    if (sealing == MAP_FAILED) return sealing_refuse(error, reason, ENOMEM);
     (void)madvise(sealing, scheme->bytes, MADV_DONTDUMP);
     (void)madvise(sealing, scheme->bytes, MADV_NOHUGEPAGE);
     sealing->scheme = scheme;
     scheme->open(sealing, accepts_open, voters);
     if (!(sealing->path = absolute_path(credentials)) || !draw_seed(sealing) ||
         !(sealing->dialer->cipher = cipher_create(CIPHER_FASTEST, reason))) {
-        handshake_abandon(&checked);
         sealing_close(sealing, false);
         return sealing_refuse(error, reason, ENOMEM);
     }
     (void)note_version(sealing);
     sealing->transport = transport;
     struct dialer *dialer = sealing->dialer;
-    *sealing->handshake = (struct handshake_client){sealing->path, &dialer->random, send_control,
-                                                    sealing, .parsed = checked.parsed};
+    *sealing->handshake =
+        (struct handshake_client){sealing->path, &dialer->random, send_control, sealing};
     if (user != NULL) keep_user(sealing, user);
     dialer->send = send_control;
     dialer->context = sealing;

@@ -107,8 +107,7 @@ static bool overtakes(const char *credentials, uint16_t port) {
 int main(int argc, char **argv) {
     if (argc != 3) return fprintf(stderr, "usage: handshake_flood PORT CREDENTIALS\n"), 2;
     char error[256];
-    require(handshake_check_credentials(argv[2], NULL, NULL, error),
-            error); // this also loads OpenSSL
+    require(handshake_check_credentials(argv[2], NULL, error), error); // this also loads OpenSSL
     require(getrandom(random_numbers.seed, CIPHER_SECRET_BYTES, 0) > 0, "no random numbers");
     for (int i = 0; i < TRIES; i++)
         if (overtakes(argv[2], (uint16_t)strtoul(argv[1], NULL, 10))) return 0;

@@ -37,7 +37,7 @@ static void read_as_key_file(const uint8_t *data, size_t size) {
     FILE *file = fopen(parties_file("input"), "w");
     MUST(file != NULL && fwrite(data, 1, size, file) == size && fchmod(fileno(file), 0600) == 0 &&
          fclose(file) == 0);
-    (void)handshake_check_credentials(parties_file("input"), NULL, NULL, error);
+    (void)handshake_check_credentials(parties_file("input"), NULL, error);
     openssl.EVP_PKEY_free(private_key_decode(data, size)); // base64 would hide it from the fuzzer
     openssl.ERR_clear_error();
 }

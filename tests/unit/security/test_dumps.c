@@ -107,11 +107,10 @@ static void assert_never_dumped(const char *name, enum authority_key kind, size_
     struct handshake_end end;
     struct key_file file;
     make_elsewhere(name, kind, at);
+    assert_true(handshake_check_credentials(parties_file(name), NULL, error));
+    assert_int_equal(forms_in_dump(), 0);
     struct parties_shake shake = {handshake_server_create(&options, error),
                                   {parties_file(name), &(struct cipher_random){}, search_and_send}};
-    assert_true(handshake_check_credentials(shake.client.path, NULL, &shake.client, error));
-    assert_non_null(shake.client.parsed);
-    assert_int_equal(forms_in_dump(), 0);
     searches = 0;
     assert_int_equal(parties_shake(&shake, &outcome, &end), HANDSHAKE_DONE);
     assert_true(searches >= 3);
@@ -132,11 +131,8 @@ static void no_step_leaves_a_private_key(void **state) {
 
 static void reading_leaves_no_pre_shared_key(void **state) {
     make_elsewhere("shared", AUTHORITY_KEYS, 12);
-    struct handshake_client client = {0};
-    assert_true(handshake_check_credentials(parties_file("shared"), NULL, &client, error));
-    assert_int_equal(forms_in_dump(), 0);
-    handshake_abandon(&client);
-    assert_true(handshake_check_credentials(parties_file("shared"), NULL, NULL, error)); // cached
+    assert_true(handshake_check_credentials(parties_file("shared"), NULL, error));
+    assert_true(handshake_check_credentials(parties_file("shared"), NULL, error)); // cached
     assert_int_equal(forms_in_dump(), 0);
 }
 

@@ -248,7 +248,7 @@ static void a_node_reads_a_new_certificate_and_survives_a_bad_one(void **state) 
 // ---------------------------------------------------------------- files
 
 static void assert_unusable(const char *name, const char *words) {
-    assert_false(handshake_check_credentials(parties_file(name), NULL, NULL, error));
+    assert_false(handshake_check_credentials(parties_file(name), NULL, error));
     if (strstr(error, words) == NULL) fail_msg("%s", error);
 }
 
