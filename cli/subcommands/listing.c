@@ -35,7 +35,7 @@ static bool continues_decisions(const struct listing_reading *reading) {
     return reading->options->decisions && reading->last;
 }
 
-static void store_page(void *context, const struct conclave_result *result) {
+static void keep_page(void *context, const struct conclave_result *result) {
     struct listing_reading *reading = context;
     uint64_t limit = reading->options->limit ?: UINT64_MAX, room = limit - reading->listed;
     uint32_t count = result->listed < room ? result->listed : (uint32_t)room;
@@ -84,7 +84,7 @@ enum conclave_status listing_read(struct cli *cli, const struct listing_options 
     struct listing_reading reading = {options, listing, &listing->pages};
     enum conclave_status status;
     do {
-        struct answer answer = {.read = store_page, .context = &reading};
+        struct answer answer = {.read = keep_page, .context = &reading};
         status = answer_wait(cli, &answer, ask_for_page(cli->handle, &reading, &answer));
         if (reading.lacks_memory) status = CONCLAVE_SYSTEM;
     } while (status == CONCLAVE_OK && reading.more);

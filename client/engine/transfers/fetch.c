@@ -110,8 +110,8 @@ static bool extend_list(struct list_bytes *list, const struct engine_options *op
     return true;
 }
 
-static enum wire_status_code store_list_part(struct fetch *fetch, uint32_t part, const void *bytes,
-                                             uint32_t length) {
+static enum wire_status_code keep_list_part(struct fetch *fetch, uint32_t part, const void *bytes,
+                                            uint32_t length) {
     struct list_bytes *list = fetch->list;
     size_t offset = (size_t)part * WIRE_LIST_PART_BYTES;
     if (length < WIRE_LIST_PART_BYTES) fetch->parts = min_u32(fetch->parts, part + 1);
@@ -127,7 +127,7 @@ static enum wire_status_code store_list_part(struct fetch *fetch, uint32_t part,
 
 static enum wire_status_code keep_part(struct fetch *fetch, uint32_t part, const void *bytes,
                                        uint32_t length) {
-    if (fetch->list) return store_list_part(fetch, part, bytes, length);
+    if (fetch->list) return keep_list_part(fetch, part, bytes, length);
     uint32_t offset = part * WIRE_VALUE_MAX;
     if (length != min_u32(WIRE_VALUE_MAX, fetch->length - offset)) return WIRE_MISMATCH;
     memcpy(fetch->buffer + offset, bytes, length);
