@@ -716,7 +716,6 @@
 #pragma redefine_extname send_next conclave__send_next
 #pragma redefine_extname send_rest conclave__send_rest
 #pragma redefine_extname sender_end conclave__sender_end
-#pragma redefine_extname sender_open_second conclave__sender_open_second
 #pragma redefine_extname sender_replace conclave__sender_replace
 #pragma redefine_extname session_admit conclave__session_admit
 #pragma redefine_extname session_begin_in_child conclave__session_begin_in_child

@@ -37,8 +37,7 @@ static struct port *open_udp(const struct config *config, char error[256]) {
                                              .published = config->endpoint,
                                              .buffer_bytes = config->port.buffer_bytes,
                                              .dscp = config->port.dscp,
-                                             .gso = config->port.gso,
-                                             .of_node = true};
+                                             .gso = config->port.gso};
     return port_udp_open(&options, error);
 }
 

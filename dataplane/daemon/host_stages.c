@@ -37,10 +37,6 @@ static int port_fd(void *context) {
     struct port *port = ((struct host *)context)->port;
     return port->ops->wait_fd(port);
 }
-static int members_fd(void *context) {
-    struct port *port = ((struct host *)context)->port;
-    return port->ops->members_fd != NULL ? port->ops->members_fd(port) : -1;
-}
 static int disk_fd(void *context) {
     struct disk *disk = ((struct host *)context)->disk;
     return disk->ops->wait_fd(disk);
@@ -69,7 +65,6 @@ static const struct topology_stage stages[STAGES] = {
     [STAGE_PORT] = {.poll = poll_port,
                     .finish_round = send_port,
                     .wait_fd = port_fd,
-                    .second_fd = members_fd,
                     .quiet_until_ns = port_quiet_until_ns},
     [STAGE_CONSENSUS] = {.poll = poll_consensus,
                          .finish_round = complete_consensus,

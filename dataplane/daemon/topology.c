@@ -105,7 +105,7 @@ static uint64_t shortest_nap_ns(const struct lcore *lcore) {
 }
 
 struct descriptors {
-    struct pollfd fds[2 * TOPOLOGY_STAGES_MAX];
+    struct pollfd fds[TOPOLOGY_STAGES_MAX];
     nfds_t count;
 };
 
@@ -119,8 +119,6 @@ static bool collect_descriptors(const struct lcore *lcore, struct descriptors *d
         int fd = stage->wait_fd(stage->context);
         if (fd >= 0) descriptors->fds[descriptors->count++] = (struct pollfd){fd, POLLIN};
         complete = complete && fd >= 0;
-        int second = stage->second_fd != NULL ? stage->second_fd(stage->context) : -1;
-        if (second >= 0) descriptors->fds[descriptors->count++] = (struct pollfd){second, POLLIN};
     }
     return complete;
 }

@@ -59,7 +59,6 @@ struct topology_stage {
     const char *(*failure)(void *context); // NULL unless the stage has failed. Any thread
     // Optional. Returns a descriptor that is readable when there is work; -1: none at the moment.
     int (*wait_fd)(void *context);
-    int (*second_fd)(void *context); // optional, beside wait_fd. -1: that one reports all work
     // Optional. The stage need not be polled before this time, unless a descriptor of its thread is
     // readable. Never set it for a stage that gets work from another thread.
     uint64_t (*quiet_until_ns)(void *context, uint64_t now_ns);

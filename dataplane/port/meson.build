@@ -2,7 +2,7 @@
 # can't use it by accident.
 inc_port = [inc_wire, inc_dataplane, include_directories('.')]
 
-conclave_port = static_library('conclave_port', 'port.c', 'port_udp.c', 'udp_members.c', 'udp_sources.c', 'counters.c',
+conclave_port = static_library('conclave_port', 'port.c', 'port_udp.c', 'udp_sources.c', 'counters.c',
   'card_drivers.c', 'capture_ring.c', 'send_queue.c',
   include_directories: inc_port, dependencies: names_dep)
 port_udp_dep = declare_dependency(link_with: conclave_port, dependencies: names_dep, include_directories: inc_port)

@@ -82,8 +82,6 @@ struct port_ops {
     bool (*is_congested)(struct port *port, uint64_t now_ns);
     // May be NULL. Raises port_dpdk_options.hosts, if there is memory. One other thread may call it.
     void (*grow)(struct port *port, uint32_t hosts);
-    // May be NULL. Like wait_fd(), for packets from members. -1: wait_fd() reports those too.
-    int (*members_fd)(struct port *port);
 };
 
 struct port {
@@ -116,7 +114,6 @@ struct port_udp_options {
     uint32_t buffer_bytes; // SO_RCVBUF and SO_SNDBUF. The kernel may allow less
     uint8_t dscp;          // 0 to 63, for all datagrams that the port sends
     uint8_t gso;           // enum gso_setting
-    bool of_node;          // datagrams from members go before those of clients
 };
 // On failure, both open functions return NULL, and `error` says what happened and what to do.
 struct port *port_udp_open(const struct port_udp_options *options, char error[256]);

@@ -12,7 +12,6 @@
 //
 // On a socket bound to all addresses, the port chooses the source of each batch (udp_sources.h).
 // Datagrams for dead hosts fill a socket, so the port then sends through another one (sender.h).
-// Datagrams from members arrive at a socket of their own, which is read first (udp_members.h).
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
@@ -31,7 +30,6 @@
 #include "port/port.h"
 #include "send_queue.h"
 #include "sender.h"
-#include "udp_members.h"
 #include "udp_sources.h"
 
 // Control messages: SO_RXQ_OVFL and UDP_GRO come with received datagrams, UDP_SEGMENT goes with a
@@ -62,12 +60,10 @@ struct port_udp {
     struct port port; // first: ops get this
     int fd;
     struct sender sender;
-    struct send_queue queue; // of sender.fd
-    int family;              // AF_INET6 with address :: also serves IPv4
-    bool takes_gso;          // the kernel can send GSO batches
-    struct udp_members members;
-    bool skipped_clients;        // the last burst has read only the members' socket
-    uint32_t overruns[2];        // the last totals of SO_RXQ_OVFL: for clients, and for members
+    struct send_queue queue;     // of sender.fd
+    int family;                  // AF_INET6 with address :: also serves IPv4
+    bool takes_gso;              // the kernel can send GSO batches
+    uint32_t overruns;           // the last total that SO_RXQ_OVFL has reported
     struct udp_sources *sources; // NULL: the socket is bound to one address
     struct gro_batch arrivals[PACKET_BURST];
     uint32_t arrived, taken; // batches of the last recvmmsg(), and how many the caller has
@@ -110,14 +106,13 @@ static void record_local_address(struct port_udp *udp, const struct cmsghdr *con
 
 // The kernel reports the length of the datagrams in a batch. After the socket buffer was full, it
 // also reports how many datagrams or batches were lost.
-static void read_control(struct port_udp *udp, struct msghdr *message, struct gro_batch *arrival,
-                         uint32_t *overruns) {
+static void read_control(struct port_udp *udp, struct msghdr *message, struct gro_batch *arrival) {
     for (struct cmsghdr *c = CMSG_FIRSTHDR(message); c != NULL; c = CMSG_NXTHDR(message, c)) {
         uint32_t value;
         memcpy(&value, CMSG_DATA(c), sizeof value); // no message is shorter
         if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SO_RXQ_OVFL) {
-            port_count(&udp->port, PORT_COUNT_RX_DROP_OVERRUN, value - *overruns);
-            *overruns = value;
+            port_count(&udp->port, PORT_COUNT_RX_DROP_OVERRUN, value - udp->overruns);
+            udp->overruns = value;
         } else if (c->cmsg_level == IPPROTO_UDP && c->cmsg_type == UDP_GRO) {
             arrival->segment = value;
         } else if ((c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO) ||
@@ -127,36 +122,25 @@ static void read_control(struct port_udp *udp, struct msghdr *message, struct gr
     }
 }
 
-// Adds the socket's batches to those that have arrived, up to `capacity` in all.
-static void receive_from(struct port_udp *udp, int fd, uint32_t capacity) {
-    uint32_t first = udp->arrived;
-    int received = recvmmsg(fd, udp->rx + first, capacity - first, MSG_DONTWAIT, NULL);
-    if (received > 0) udp->arrived += (uint32_t)received;
+static void receive_batches(struct port_udp *udp, uint32_t capacity) {
+    for (uint32_t i = 0; i < capacity; i++) {
+        udp->rx[i].msg_hdr.msg_namelen = sizeof udp->rx_from[i];
+        udp->rx[i].msg_hdr.msg_controllen = RX_CONTROL_BYTES;
+    }
+    int received = recvmmsg(udp->fd, udp->rx, capacity, MSG_DONTWAIT, NULL);
+    udp->taken = 0;
+    udp->arrived = received > 0 ? (uint32_t)received : 0;
     if (received < 0 && errno != EAGAIN && errno != EINTR)
         port_count(&udp->port, PORT_COUNT_RX_ERRORS, 1);
-    for (uint32_t i = first; i < udp->arrived; i++) {
-        struct msghdr *message = &udp->rx[i].msg_hdr;
+    for (uint32_t i = 0; i < udp->arrived; i++) {
         uint32_t bytes = udp->rx[i].msg_len;
         udp->arrivals[i] = (struct gro_batch){.endpoint = endpoint_from_socket(&udp->rx_from[i]),
                                               .at = udp->rx_buffers[i],
                                               .left = bytes,
                                               .segment = bytes};
-        if (message->msg_controllen != 0)
-            read_control(udp, message, &udp->arrivals[i], &udp->overruns[fd != udp->fd]);
-        message->msg_namelen = sizeof udp->rx_from[i];
-        message->msg_controllen = RX_CONTROL_BYTES;
+        if (udp->rx[i].msg_hdr.msg_controllen != 0)
+            read_control(udp, &udp->rx[i].msg_hdr, &udp->arrivals[i]);
     }
-}
-
-// A member's datagram does not wait for the system call that looks for clients. But the members get
-// only every other burst to themselves, and only half of the others.
-static void receive_batches(struct port_udp *udp, uint32_t capacity) {
-    udp->taken = udp->arrived = 0;
-    uint32_t for_members = udp->skipped_clients ? capacity / 2 : capacity;
-    if (udp->members.learned > 0 && for_members > 0)
-        receive_from(udp, udp->members.fd, for_members);
-    udp->skipped_clients = udp->arrived > 0 && !udp->skipped_clients;
-    if (!udp->skipped_clients) receive_from(udp, udp->fd, capacity);
 }
 
 // Copies the next datagram of the batch into the packet. False: it was dropped.
@@ -241,7 +225,6 @@ static void prepare_batch(struct port_udp *udp, uint32_t number) {
     if (batch->count > 1)
         socket_add_control(message, IPPROTO_UDP, UDP_SEGMENT, &segment, sizeof segment);
     if (udp->sources != NULL) set_source_address(udp, batch, message);
-    if (batch->to_node) udp_members_note(&udp->members, udp->now_ns, batch->endpoint);
 }
 
 // Distributes the packets over batches. Packets to the same destination keep their order.
@@ -359,15 +342,10 @@ static int udp_wait_fd(struct port *port) {
     return ((struct port_udp *)port)->fd;
 }
 
-static int udp_members_fd(struct port *port) {
-    return ((struct port_udp *)port)->members.fd;
-}
-
 static void udp_close(struct port *port) {
     struct port_udp *udp = (struct port_udp *)port;
     sender_end(&udp->sender);
     close(udp->fd);
-    if (udp->members.fd >= 0) close(udp->members.fd);
     free(udp->sources);
     free(udp);
 }
@@ -378,7 +356,6 @@ static const struct port_ops udp_ops = {
     .wait_fd = udp_wait_fd,
     .close = udp_close,
     .is_congested = udp_is_congested,
-    .members_fd = udp_members_fd,
 };
 
 // ---------------------------------------------------------------- opening
@@ -387,11 +364,9 @@ static void prepare_messages(struct port_udp *udp) {
     for (uint32_t i = 0; i < PACKET_BURST; i++) {
         udp->rx_data[i] = (struct iovec){udp->rx_buffers[i], sizeof udp->rx_buffers[i]};
         udp->rx[i].msg_hdr = (struct msghdr){.msg_name = &udp->rx_from[i],
-                                             .msg_namelen = sizeof udp->rx_from[i],
                                              .msg_iov = &udp->rx_data[i],
                                              .msg_iovlen = 1,
-                                             .msg_control = udp->rx_control[i],
-                                             .msg_controllen = RX_CONTROL_BYTES};
+                                             .msg_control = udp->rx_control[i]};
         udp->tx[i].msg_hdr =
             (struct msghdr){.msg_name = &udp->tx_to[i], .msg_control = udp->tx_control[i]};
     }
@@ -465,31 +440,16 @@ static bool is_wildcard(uint64_t endpoint) {
 }
 
 // An IPv6 socket also reports the addresses of IPv4 datagrams.
-static bool ask_for_local_addresses(const struct port_udp *udp, int fd) {
-    bool v6 = udp->family == AF_INET6;
-    return setsockopt(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_RECVPKTINFO : IP_PKTINFO,
-                      &(int){1}, sizeof(int)) == 0;
-}
-
 static bool track_sources(struct port_udp *udp, uint64_t published, char error[256]) {
+    int on = 1;
+    bool v6 = udp->family == AF_INET6;
     udp->sources = udp_sources_create(published);
-    if (udp->sources != NULL && ask_for_local_addresses(udp, udp->fd)) return true;
+    if (udp->sources != NULL && setsockopt(udp->fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP,
+                                           v6 ? IPV6_RECVPKTINFO : IP_PKTINFO, &on, sizeof on) == 0)
+        return true;
     snprintf(error, 256, "cannot listen on all addresses: %s; set [node] listen to one address",
              strerror(errno));
     return false;
-}
-
-static void prepare_socket(int fd, const struct port_udp_options *options) {
-    if (options->buffer_bytes != 0) set_buffers(fd, options->buffer_bytes);
-    // This may fail. It only counts lost datagrams.
-    setsockopt(fd, SOL_SOCKET, SO_RXQ_OVFL, &(int){1}, sizeof(int));
-}
-
-static void open_for_members(struct port_udp *udp, const struct port_udp_options *options) {
-    udp_members_open(&udp->members, &udp->sender);
-    if (udp->members.fd < 0) return;
-    prepare_socket(udp->members.fd, options);
-    if (udp->sources != NULL) (void)ask_for_local_addresses(udp, udp->members.fd);
 }
 
 struct port *port_udp_open(const struct port_udp_options *options, char error[256]) {
@@ -500,7 +460,6 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
     }
     memset(udp, 0, sizeof *udp);
     udp->port.ops = &udp_ops;
-    udp->members.fd = -1;
     udp->family = options->endpoint & ENDPOINT_IPV6 ? AF_INET6 : AF_INET;
     udp->fd = socket(udp->family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (udp->fd < 0) {
@@ -510,7 +469,9 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
         return NULL;
     }
     sender_begin(&udp->sender, udp->fd);
-    prepare_socket(udp->fd, options);
+    if (options->buffer_bytes != 0) set_buffers(udp->fd, options->buffer_bytes);
+    // This may fail. It only counts lost datagrams.
+    setsockopt(udp->fd, SOL_SOCKET, SO_RXQ_OVFL, &(int){1}, sizeof(int));
     udp->takes_gso = gso_enable(udp->fd, options->gso);
     if ((options->dscp != 0 && !set_dscp(udp, options->dscp, error)) ||
         (is_wildcard(options->endpoint) && !track_sources(udp, options->published, error)) ||
@@ -518,7 +479,6 @@ struct port *port_udp_open(const struct port_udp_options *options, char error[25
         udp_close(&udp->port);
         return NULL;
     }
-    if (options->of_node) open_for_members(udp, options);
     prepare_messages(udp);
     return &udp->port;
 }

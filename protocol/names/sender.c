@@ -49,12 +49,10 @@ static uint64_t network_of_socket(int fd) { // 0: the kernel does not say
 
 // `home` shares its port only for this moment, so the port stays taken for other programs.
 static bool share_port(int home, int fd, const union socket_address *address, socklen_t length) {
-    int before = 0;
-    (void)getsockopt(home, SOL_SOCKET, SO_REUSEPORT, &before, &(socklen_t){sizeof before});
     bool is_bound = set_socket_option(fd, SOL_SOCKET, SO_REUSEPORT, 1) &&
                     set_socket_option(home, SOL_SOCKET, SO_REUSEPORT, 1) &&
                     bind(fd, &address->any, length) == 0;
-    (void)set_socket_option(home, SOL_SOCKET, SO_REUSEPORT, before);
+    (void)set_socket_option(home, SOL_SOCKET, SO_REUSEPORT, 0);
     return is_bound;
 }
 
@@ -95,14 +93,6 @@ bool sender_replace(struct sender *sender, uint64_t now_ns) {
     }
     sender->fd = fd;
     return true;
-}
-
-// The kernel may find either socket first, and runs the filter only if that one shares its port.
-int sender_open_second(struct sender *sender) {
-    sender->is_steered = steer_home(sender->home);
-    int fd = sender->is_steered ? open_beside(sender->home) : -1;
-    if (fd >= 0) (void)set_socket_option(sender->home, SOL_SOCKET, SO_REUSEPORT, 1);
-    return fd;
 }
 
 void sender_end(struct sender *sender) {

@@ -9,8 +9,8 @@
 // port. Receivers see no difference. The waiting datagrams still leave if their host returns, and
 // the kernel's limits for each neighbour and each link bound their memory.
 //
-// All datagrams keep arriving at the *home* socket. Until that is full for the first time, it also
-// sends, and a sender costs nothing. Afterwards a sender needs one more descriptor.
+// All datagrams keep arriving at the *home* socket. Until that is full for the first time, it is
+// the only one, and a sender costs nothing. Afterwards a sender needs one more descriptor.
 #ifndef CONCLAVE_SENDER_H
 #define CONCLAVE_SENDER_H
 
@@ -32,11 +32,6 @@ static inline void sender_begin(struct sender *sender, int home) {
 // waits. False: `fd` is `home`, because the process has no descriptor to spare, may not bind to its
 // port any more, or has a library that replaces the kernel's sockets.
 bool sender_replace(struct sender *sender, uint64_t now_ns);
-
-// Opens another socket on the port of `home`, which the caller closes. Call it at most once, before
-// sender_replace(). The socket receives nothing, until the caller attaches a filter to `home` that
-// returns 1 for it (SO_ATTACH_REUSEPORT_CBPF). -1: it has failed for one of the reasons above.
-int sender_open_second(struct sender *sender);
 
 void sender_end(struct sender *sender); // leaves `home` open, and `fd` equal to it
 

@@ -21,15 +21,9 @@ static struct packet store[PACKET_BURST];
 static struct packet *packets[PACKET_BURST];
 static uint32_t refused_below; // the kernel refuses GSO batches to lower addresses
 static uint32_t batches_sent;
-static bool is_full_once;
 
 int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags) {
     (void)count;
-    if (is_full_once) {
-        is_full_once = false;
-        errno = EAGAIN;
-        return -1;
-    }
     bool is_batch = messages->msg_hdr.msg_iovlen > 1;
     if (is_batch && endpoint_from_socket(messages->msg_hdr.msg_name) >> 16 < refused_below) {
         errno = EIO;
@@ -189,59 +183,6 @@ static void datagrams_of_both_families_carry_the_dscp(void **state) {
     port->ops->close(port);
 }
 
-static void send_many(struct port *from, uint64_t to, uint16_t to_node, uint32_t count) {
-    store[0] = (struct packet){.endpoint = to, .length = 64, .to_node = to_node};
-    while (count-- > 0) assert_int_equal(from->ops->tx_burst(from, 0, packets, 1), 1);
-}
-
-static uint32_t count_from(uint64_t sender, uint32_t received) {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < received; i++) count += store[i].endpoint == sender;
-    return count;
-}
-
-// The clients' socket overflows. Neither kind of sender can shut the other one out.
-static void check_members_first(uint64_t bound, uint64_t local) {
-    struct port *node = open_with(
-        (struct port_udp_options){.endpoint = bound, .buffer_bytes = 1 << 16, .of_node = true});
-    struct port *members[] = {open_at(local), open_at(local)}, *client = open_at(local);
-    uint64_t to = local | (uint16_t)node->endpoint;
-    struct pollfd wait = {.fd = node->ops->members_fd(node), .events = POLLIN};
-    for (uint16_t i = 0; i < 2; i++) {
-        is_full_once = i == 1; // so the port has a third socket, for sending
-        send_many(node, members[i]->endpoint, i + 1, 1);
-        send_many(client, to, 0, 2000);
-        send_many(members[0], to, 3, 1);
-        send_many(members[i], to, 3, 1);
-        assert_int_equal(poll(&wait, 1, 10000), 1);
-        assert_true(node->ops->rx_burst(node, 0, packets, PACKET_BURST) >= 2);
-        assert_int_equal(store[0].endpoint, members[0]->endpoint);
-        assert_int_equal(store[1].endpoint, members[i]->endpoint);
-    }
-    assert_int_equal(node->counters[PORT_COUNT_TX_SOCKETS_REPLACED], 1);
-    send_many(members[0], to, 3, 3 * PACKET_BURST);
-    uint32_t of_client = 0;
-    for (int i = 0; i < 2; i++)
-        of_client +=
-            count_from(client->endpoint, node->ops->rx_burst(node, 0, packets, PACKET_BURST));
-    assert_int_equal(of_client, PACKET_BURST / 2);
-    char error[256];
-    assert_null(port_udp_open(&(struct port_udp_options){.endpoint = to, .of_node = true}, error));
-    for (int i = 0; i < 2; i++) members[i]->ops->close(members[i]);
-    client->ops->close(client);
-    node->ops->close(node);
-}
-
-static void members_never_wait_behind_clients(void **state) {
-    (void)state;
-    uint64_t ipv6 = endpoint_of_node(in6addr_loopback.s6_addr, 0);
-    check_members_first(LOCAL(1), LOCAL(1));
-    check_members_first(0, LOCAL(1));
-    check_members_first(any_ipv6(), LOCAL(1));
-    check_members_first(any_ipv6(), ipv6);
-    check_members_first(ipv6, ipv6);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_refusal_pauses_gso_to_one_address),
@@ -250,7 +191,6 @@ int main(void) {
         cmocka_unit_test(recent_senders_keep_their_places),
         cmocka_unit_test(the_published_address_may_come_and_go),
         cmocka_unit_test(datagrams_of_both_families_carry_the_dscp),
-        cmocka_unit_test(members_never_wait_behind_clients),
     };
     for (uint32_t i = 0; i < PACKET_BURST; i++) packets[i] = &store[i];
     return cmocka_run_group_tests(tests, NULL, NULL);
