@@ -126,7 +126,7 @@ class Floods(Case):
                 self.flood(port, None, "-m", "put", "-c", 512, "--separate")
 
     def test_256_processes_make_no_more_work_than_their_calls(self):
-        with self.cluster("udp") as cluster, self.no_election(cluster):
+        with self.cluster("udp") as cluster:
             variables = cluster.variables()
             words = program("bench/processes"), variables["CONCLAVE_ENDPOINTS"], 256, 2
             done = self.subnet.add_host().run(*words, env=variables)
